@@ -80,13 +80,13 @@ describe("the commands on a cluster that speaks TLS", () => {
     expect(plain.err).to.match(/if it speaks TLS only, give --cacert, or https:\/\/ .*\(UNAVAILABLE\)\n$/);
     expect((await run(["status"])).err).to.contain("if it speaks TLS only, give --cacert");
     const untrusted = await run(["kv", "get", "greeting", "--endpoints", `https://${cluster.endpoints[0]}`]);
-    expect(untrusted.err).to.match(/not trusted: .*; --cacert is the CA to trust/);
+    expect(untrusted.err).to.match(/not trusted: .*; set --cacert to the CA/);
     const bare = await run(["kv", "get", "greeting", ...CACERT]);
-    expect(bare.err).to.match(/none was shown; --cert and --key are what the client shows/);
+    expect(bare.err).to.match(/none was shown; check --cert and --key/);
     for (const command of [["status"], ["health"], ["snapshot", "save", "b.snap"]]) {
       const { code, err, out } = await run([...command, ...CACERT]);
       expect(code).to.equal(3);
-      expect(`${out.toString()}${err}`, command[0]).to.contain("none was shown; --cert and --key are what");
+      expect(`${out.toString()}${err}`, command[0]).to.contain("none was shown; check --cert and --key");
     }
   });
 

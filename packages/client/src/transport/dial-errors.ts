@@ -10,7 +10,7 @@ const CLOSE_ABNORMAL = 1006;
 /** The node reported that it has too many clients. */
 export class NoRoomError extends RaftKvError {
   constructor() {
-    super("UNAVAILABLE", "the node has as many clients as it takes (--max-connections)");
+    super("UNAVAILABLE", "the node has reached its limit of clients (--max-connections)");
   }
 }
 
@@ -25,11 +25,11 @@ export class HangUpError extends RaftKvError {
 function inWords({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":
-      return `the node's certificate is not trusted: ${why}; tls.ca is the CA to trust, and the address must stand in the certificate`;
+      return `the node's certificate is not trusted: ${why}; set tls.ca to the CA that signed it, and check that it lists this address`;
     case "refused":
-      return `the node does not take the client's certificate: ${why}; tls.cert and tls.key are what the client shows`;
+      return `the node rejects the client's certificate: ${why}; check tls.cert and tls.key`;
     case "plain":
-      return "the node speaks no TLS: reach it without, or start it with --cert-file and --key-file";
+      return "the node speaks no TLS: connect without TLS, or start it with --cert-file and --key-file";
   }
 }
 
@@ -90,7 +90,7 @@ export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   if (statusCode === 503) return new NoRoomError();
   const why =
     statusCode === 421
-      ? "it is a node's address for other nodes: clients have one of their own"
+      ? "this is the node's peer address: use its client address"
       : `no raftkv client address: HTTP ${statusCode}`;
   return tlsErrorOfAnswer(answer) ?? new RaftKvError("UNAVAILABLE", why);
 }

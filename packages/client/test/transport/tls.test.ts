@@ -65,7 +65,9 @@ describe("a client over TLS", () => {
       process.off("warning", hear);
     }
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.contain(`line ${CA.toString().split("\n").length} begins what has no -----END`);
+    expect(warnings[0]).to.contain(
+      `line ${CA.toString().split("\n").length} begins a block that has no -----END`,
+    );
   });
 
   it("needs no https:// where tls is given, and takes strings", async () => {
@@ -80,7 +82,7 @@ describe("a client over TLS", () => {
     const others: readonly Partial<ConnectOptions>[] = [{}, { tls: { ca: pem("other-ca") } }];
     for (const options of others) {
       const error = await failure(connect({ endpoints, timeoutMs: PATIENCE_MS, ...options }), "TLS_FAILED");
-      expect(error.message).to.match(/^the node's certificate is not trusted: .*; tls\.ca is the CA/);
+      expect(error.message).to.match(/^the node's certificate is not trusted: .*; set tls\.ca to the CA/);
       expect(error).to.include({ retryable: false, outcomeKnown: true });
     }
     expect(node.hellos).to.deep.equal([]);
@@ -109,7 +111,7 @@ describe("a client over TLS", () => {
   it("says so when the node speaks none", async () => {
     const node = await leader({});
     const error = await failure(connect({ endpoints: [`https://${node.address}`] }), "TLS_FAILED");
-    expect(error.message).to.match(/^the node speaks no TLS: reach it without/);
+    expect(error.message).to.match(/^the node speaks no TLS: connect without TLS/);
   });
 
   it("asks a function for each connection, and keeps to what it gave before while it fails", async () => {

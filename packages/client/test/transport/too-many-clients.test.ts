@@ -28,7 +28,7 @@ describe("a node that has too many clients", () => {
       };
       const { message } = await withEnoughTime(1_000, attempt, () => tries > 1);
       expect(tries, "it was cut").to.be.above(1);
-      expect(message).to.include("as many clients as it takes").and.to.not.include("TLS");
+      expect(message).to.include("its limit of clients").and.to.not.include("TLS");
     });
   }
 

@@ -81,7 +81,7 @@ describe("the certificates of an address, while the node runs", () => {
       const before = live.memberDial.secureContext;
       const line = readFileSync(path, "utf8").split("\n").length;
       appendFileSync(path, readFileSync(pemFile("other-ca")).subarray(0, 200));
-      const why = new RegExp(`${flag} is .*: line ${line} begins what has no -----END`);
+      const why = new RegExp(`${flag} is .*: line ${line} begins a block that has no -----END`);
       look(live, 2);
       expect(said).to.have.length(1);
       expect(said[0]).to.contain("not renewed").and.match(why);

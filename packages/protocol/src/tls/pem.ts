@@ -68,12 +68,12 @@ function blocksOf(text: string): readonly Block[] {
     const line = index + 1;
     const [, mark, label = ""] = MARK.exec(content) ?? [];
     if (mark === "BEGIN") {
-      if (open !== null) throw damaged(open.line, `begins what has no -----END ${open.label}-----`);
+      if (open !== null) throw damaged(open.line, `begins a block that has no -----END ${open.label}-----`);
       if (CONTAINER_LABELS.has(label))
         throw damaged(line, `begins ${label}: \`openssl pkcs7 -print_certs\` makes certificates of it`);
       open = { label, line, body: [] };
     } else if (mark === "END") {
-      if (open?.label !== label) throw damaged(line, `ends what has no -----BEGIN ${label}-----`);
+      if (open?.label !== label) throw damaged(line, `ends a block that has no -----BEGIN ${label}-----`);
       blocks.push(open);
       open = null;
     } else {
@@ -82,7 +82,7 @@ function blocksOf(text: string): readonly Block[] {
       open?.body.push(content);
     }
   }
-  if (open !== null) throw damaged(open.line, `begins what has no -----END ${open.label}-----`);
+  if (open !== null) throw damaged(open.line, `begins a block that has no -----END ${open.label}-----`);
   return blocks;
 }
 
@@ -119,6 +119,6 @@ function certificateOf({ body, label, line }: Block): Found {
   // A TRUSTED CERTIFICATE has trust settings after the certificate itself.
   const hasMore = Buffer.byteLength(base64, "base64") > certificate.raw.length;
   if (!BASE64.test(base64) || (hasMore && label !== "TRUSTED CERTIFICATE"))
-    throw damaged(line, "begins a certificate behind which there is more before its END");
+    throw damaged(line, "begins a certificate that has extra data before its END");
   return { line, pem, certificate };
 }

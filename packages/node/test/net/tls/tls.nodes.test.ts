@@ -51,10 +51,10 @@ describe("a cluster with mutual TLS everywhere", () => {
     const { endpoints } = nodes;
     const bare = await refusalOf({ endpoints, tls: clientTls(null) });
     expect(bare).to.include({ code: "TLS_FAILED", retryable: false });
-    expect(bare.message).to.contain("certificate: none was shown; tls.cert and tls.key are what");
+    expect(bare.message).to.contain("certificate: none was shown; check tls.cert and tls.key");
     const stranger = await refusalOf({ endpoints, tls: clientTls("stranger") });
     expect(stranger.code).to.equal("TLS_FAILED");
-    expect(stranger.message).to.match(/does not take the client's certificate: [A-Z_]+;/);
+    expect(stranger.message).to.match(/rejects the client's certificate: [A-Z_]+;/);
     const late = await refusalOf({ endpoints, tls: clientTls("expired") });
     expect(late.message).to.contain("CERT_HAS_EXPIRED");
   });
