@@ -1,4 +1,4 @@
-/** What a node can be told at its start, for whoever starts one. It loads nothing of the node, which takes twenty times as long. */
+/** A node's settings and their parsers. This entry point loads twenty times faster than the node itself. */
 export { exitCodeOf } from "./base/errors.js";
 export type { Knob } from "./settings/knob.js";
 export { KNOBS } from "./settings/knobs.js";

@@ -1,13 +1,13 @@
 import { setFlagsFromString } from "node:v8";
 
 /**
- * V8 collects the whole heap once it has grown by so much. A node's heap is small, but its buffers count too, so by
- * default V8 would collect every second under load, with a sixth of a follower's CPU.
+ * V8 runs a full collection once the heap has grown by this percentage. A node's heap is small, but its buffers count
+ * too, so by default V8 would collect every second under load, using a sixth of a follower's CPU.
  */
 const COLLECTOR_FLAGS = ["--heap-growing-percent=300"];
 /**
- * V8 may inline so many bytes of bytecode into one function, in all and of one callee: four times and twice its defaults.
- * A put goes through some hundred small functions, and a call costs more than many of them do.
+ * Raises V8's inlining budget per function (to four times the default) and per callee (to twice the default). A put
+ * runs through about a hundred small functions, many of which cost less than the call itself.
  */
 const COMPILER_FLAGS = ["--max-inlined-bytecode-size-cumulative=4000", "--max-inlined-bytecode-size=1000"];
 /**

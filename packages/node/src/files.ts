@@ -1,4 +1,4 @@
-/** How the names of files and directories are read, and certificates, for a command that needs nothing else of a node. */
+/** Helpers that parse paths and certificates, for commands that do not need to load the node. */
 export { PemError, wholeCertificates } from "@raftkv/protocol/pem";
 export { directoryPath, filePath } from "./settings/given-path.js";
 export { demandMounted } from "./data-dir/mount-marker.js";

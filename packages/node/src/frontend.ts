@@ -57,8 +57,8 @@ export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "on
 }
 
 /**
- * Assembles the half of a node that serves clients: the client address, the service, and the protocols. It outlives the half
- * that takes part in the cluster, so it can tell clients why the node does not serve yet, or no longer does.
+ * Assembles the client-facing half of a node: the client address, the service and the protocols. The frontend starts
+ * before the Raft group and stops after it, so it can tell clients why the node is not serving.
  */
 export class Frontend {
   readonly address: ClientAddress;
@@ -145,7 +145,7 @@ export class Frontend {
     this.#protocols = [...borrowers, ...protocols.map((create) => create(node))];
   }
 
-  /** Returns the client address that it is bound to. */
+  /** Starts listening, and returns the bound client address. */
   async listen(): Promise<HostPort> {
     const { address } = this;
     const { listenMetrics = null, statusAccess = "anybody" } = this.#frontend.options;
@@ -177,7 +177,7 @@ export class Frontend {
     for (const protocol of this.#protocols) protocol.leaderChanged?.();
   }
 
-  /** Publishes what has been applied. Events leave together with the answers of the same turn. */
+  /** Publishes the newly applied entries. Watch events are sent with the replies of the same event-loop turn. */
   applied(): void {
     this.watches.applied();
     this.forwarding.applied();

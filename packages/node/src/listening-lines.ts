@@ -6,13 +6,13 @@ import type { NodeOptions } from "./settings/options.js";
 
 type Addresses = Pick<NodeOptions, "listenClient" | "listenPeer" | "advertiseClient" | "advertisePeer">;
 
-/** The addresses that the system has given a node: never names. */
+/** The addresses that the node's sockets are bound to. The hosts are IP addresses, never names. */
 export interface Bound {
   readonly client: HostPort;
   readonly peer: HostPort;
 }
 
-/** Says where a node really listens, and warns where other machines are meant to reach it and cannot. */
+/** Logs the node's addresses, and warns about any that other machines are meant to reach but cannot. */
 export function tellOfListening(
   options: Addresses,
   bound: Bound,
@@ -43,7 +43,7 @@ function both(advertised: string, bound: string): string {
   return advertised === bound ? bound : `${advertised} (bound to ${bound})`;
 }
 
-/** Null when it is not on loopback, or is meant to be. */
+/** Returns a warning if the socket is bound to loopback but advertised under another address, otherwise null. */
 function whyUnreachable(
   kind: keyof Bound,
   listen: HostPort,
@@ -60,7 +60,7 @@ function whyUnreachable(
   );
 }
 
-/** Whoever writes such an address means this machine alone. Names below `localhost` do (RFC 6761, 6.3). */
+/** Returns true for a loopback IP address, `localhost` and its subdomains (RFC 6761, 6.3). */
 function meansLoopback(address: HostPort | null): boolean {
   if (address === null) return false;
   return isLoopback(address.host.replace(/^::ffff:/i, "")) || /(?:^|\.)localhost\.?$/i.test(address.host);

@@ -30,7 +30,7 @@ import { TickClock } from "./pace/tick-clock.js";
 import { withResolvers } from "./base/with-resolvers.js";
 import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 
-/** A node of which the log is open; see `startNode`. */
+/** A running node. `startNode` opens the write-ahead log and then creates this object. */
 export class Node implements RunningNode {
   readonly name: string;
   readonly ended: Promise<void>;
@@ -143,7 +143,7 @@ export class Node implements RunningNode {
     });
   }
 
-  /** As it stands in every log line. */
+  /** The current term, which every log line includes. */
   get term(): number {
     return this.#serving?.group.term ?? this.#log.recovered(FIRST_GROUP)?.hardState.currentTerm ?? 0;
   }
@@ -152,7 +152,7 @@ export class Node implements RunningNode {
     await this.#space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
     if (quarantine !== null) {
-      // Nobody hears of it but those who ask how it is.
+      // A quarantined node answers status requests, but does not connect to its peers.
       this.#stopServing(quarantine);
       await this.#frontend.listen();
       return;
@@ -196,12 +196,12 @@ export class Node implements RunningNode {
     return this.close();
   }
 
-  /** A node that knows itself broken answers nothing, nor does one that heals (W1, S12). */
+  /** Returns null if the node has failed or is healing its store, because it must not serve then (W1, S12). */
   #servingNow(): Serving | null {
     return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
   }
 
-  /** Their watches resume at another node. */
+  /** The clients reconnect to another node and resume their watches there. */
   #sendClientsAway(): void {
     this.#frontend.address.disconnect();
   }
@@ -223,29 +223,29 @@ export class Node implements RunningNode {
     };
   }
 
-  /** Every member knows every other: from here on this node may vote and store (R25). */
+  /** Opens the group once every member knows every other. From then on this node may vote and store entries (R25). */
   #formed(): void {
-    // A peer's hello can complete the cluster while `listen` is under way, which then finds it formed as well; or while the
-    // node stops, which takes part from its next start on then.
+    // A peer's hello can complete the cluster during `listen`, which then calls this method a second time. It can also
+    // complete the cluster during shutdown, in which case the node joins at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
     this.#transport.formed();
     this.#logger.info({ clusterId: this.#formation.record.clusterId }, "the cluster has formed");
     this.#opening = this.#open().catch((error: unknown) => this.fail(error));
   }
 
-  /** The others are dialled where they are now, and clients know whom else they may ask. */
+  /** Dials the members at their current addresses, and sends clients the new member list. */
   #membersChanged(): void {
     this.#transport.connect();
     this.#frontend.membersChanged();
   }
 
-  /** The cluster goes on without this server: it must not serve or campaign any more, now or after a restart (R25). */
+  /** Stops this node after its removal from the cluster. It must never serve or campaign again (R25). */
   #removed(): void {
     if (this.#failure !== null || this.#closing !== null) return;
     this.#formation.removed();
     this.#failure = removedError(this.name);
     this.#logger.error(this.#failure.message);
-    // What it has just answered, that it was removed among it, is still sent.
+    // A clean close still sends the pending replies, including the reply to the removal itself.
     this.close().catch(this.#end.reject);
   }
 
@@ -283,7 +283,7 @@ export class Node implements RunningNode {
       },
     };
     if (this.#failure !== null) {
-      // The log failed while the group was opened.
+      // The log failed while the group was opening.
       opened.group.halt();
       return;
     }
@@ -307,17 +307,20 @@ export class Node implements RunningNode {
     this.#logger.info({ logFormat }, `the log has format ${logFormat}`);
   }
 
-  /** A broken log, store or invariant: this node must not serve, vote or acknowledge any more (R17, W1, F4). A damaged store heals instead, if it can. */
+  /**
+   * Stops the node after a failure of the log, the store or an invariant: it must no longer serve, vote or acknowledge
+   * (R17, W1, F4). A damaged store is healed instead, if possible.
+   */
   fail(error: unknown): void {
     if (this.#serving?.group.healing?.takes(error) === true) return;
     const failure = levelFailure(this.#options.dataDir, error);
     if (!this.#stopServing(failure)) return;
-    // The others see their connections drop, and elect another leader at once.
+    // The peers see their connections drop and elect a new leader at once.
     void this.#transport.close();
     this.#end.reject(failure);
   }
 
-  /** The process stays, to tell whoever asks; it never takes part again, after a restart neither. */
+  /** Takes a diverged replica out of the cluster for good. The process stays up to answer status requests. */
   #quarantine(error: ReplicaDiffersError): void {
     if (!this.#stopServing(error)) return;
     this.#transport.leave();
@@ -330,13 +333,13 @@ export class Node implements RunningNode {
     }
   }
 
-  /** What it holds is the last that the others hear of it. */
+  /** Sends this replica's hash to the peers, and then disconnects from them. */
   async #sayFarewell(): Promise<void> {
     await this.#serving?.data?.hashChecks.farewell();
     await this.#transport.close();
   }
 
-  /** False when it had stopped already. */
+  /** Returns false if the node had already stopped serving. */
   #stopServing(error: unknown): boolean {
     if (this.#failure !== null) return false;
     this.#failure = error as Error;
@@ -362,7 +365,7 @@ export class Node implements RunningNode {
       const { address } = this.#frontend;
       await address.drain(() => !hasFailed());
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
-      // Calls of the JSON gateway may have come over new connections meanwhile.
+      // The JSON gateway may have received calls over new connections in the meantime.
       address.stopListening();
       await address.drain(() => !hasFailed());
       takeNoMore();
@@ -380,7 +383,7 @@ export class Node implements RunningNode {
     await serving?.closeStore({ isClean: !hasFailed() });
     await this.#log.close();
     this.#logger.info("stopped");
-    // Without effect when it failed before.
+    // If the node failed earlier, `ended` is already rejected and these calls have no effect.
     const isToldWhy = this.#formation.record.removed || this.#failure instanceof ReplicaDiffersError;
     if (isToldWhy) this.#end.reject(this.#failure);
     else this.#end.resolve();

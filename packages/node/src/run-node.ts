@@ -8,18 +8,18 @@ import type { NodeParts, RunningNode } from "./running-node.js";
 import type { GivenNodeOptions } from "./settings/given-options.js";
 import { visibleLines } from "./base/visible-text.js";
 
-/** A clean stop that takes longer than this has hung: the log is safe without it. */
+/** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
 const STOP_MS = 20_000;
 
 /**
- * A whole node process: runs until a signal stops it or it fails, and exits with the status that says why.
- * @throws what `startNode` throws, before anything ran.
+ * Runs a node as the whole process until a signal stops it or it fails. The exit status gives the cause.
+ * @throws the errors of `startNode`.
  */
 export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}): Promise<never> {
   tuneEngine();
   neverWaitForStandardError();
-  // What nobody caught is a bug of ours: the process must not go on in a state that nobody has thought of (C6), neither
-  // while it starts nor while it stops.
+  // An uncaught error is a bug. The process must not continue in an unknown state, even during startup or shutdown
+  // (C6).
   const crash = new Promise<never>((_resolve, reject) => {
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);
@@ -40,22 +40,22 @@ export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}):
   process.exit(0);
 }
 
-/** Starting again does not help with damaged data, so the last message says what does. */
+/** Appends recovery instructions to an error about damaged data, because a restart will not fix it. */
 function withRemedy(error: unknown, options: GivenNodeOptions): unknown {
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
-  // The message about an older copy has its own remedy.
+  // The OLDER_COPY message has its own instructions.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;
   return error;
 }
 
-/** A typed error says what happened; of a bug it is asked where. */
+/** Returns the message of an error that has a code. Any other error is a bug, so its stack trace is returned. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const isTyped = typeof (error as { readonly code?: unknown }).code === "string";
   return isTyped ? error.message : (error.stack ?? error.message);
 }
 
-/** @throws also what went wrong on the way without keeping the node from closing. */
+/** Closes the node. @throws any failure that occurred during the shutdown, even if the node did close. */
 async function stopped(node: RunningNode): Promise<void> {
   const timer = setTimeout(() => {
     process.stderr.write(

@@ -7,30 +7,30 @@ import type { Protocol, Service } from "./service/service.js";
 /** A node that runs in this process. */
 export interface RunningNode {
   readonly name: string;
-  /** Where clients and HTTP connect, `HOST:PORT`. */
+  /** The `HOST:PORT` address for clients and HTTP requests. */
   readonly endpoint: string;
-  /** The hashes take a read of the whole store; with `hash: false` they are null. */
+  /** Returns the node's status. Computing the hashes reads the whole store; with `hash: false` they are null. */
   status(options?: { readonly hash?: boolean }): Promise<NodeStatus>;
-  /** Stops cleanly: answers what waits, makes a checkpoint, frees the directory. Can be called again. */
+  /** Stops cleanly: answers pending requests, writes a checkpoint and unlocks the directory. Idempotent. */
   close(): Promise<void>;
   /**
-   * Ends as abruptly as this process can end a part of itself: nobody is answered, nothing is handed over, no checkpoint is made.
-   * Resolves when the directory can be opened again.
+   * Simulates a crash: stops without answering pending requests, transferring leadership or writing a checkpoint.
+   * Resolves when the data directory can be opened again.
    */
   kill(): Promise<void>;
-  /** Settles when the node has ended: resolves after `close()` and `kill()`, rejects when it failed and must not serve. */
+  /** Resolves after `close()` or `kill()`. Rejects if the node has failed. */
   readonly ended: Promise<void>;
 }
 
-/** What a node stands on, for those who put something else in its place. */
+/** Optional replacements for the node's dependencies, and additional protocols. */
 export interface NodeParts {
-  /** Where the log is written; the operating system's by default. */
+  /** The file system for the write-ahead log. Defaults to the real one. */
   readonly fileSystem?: FileSystem;
-  /** The newest format of the log that it understands; this version's by default. */
+  /** The newest log format that the node supports. Defaults to the format of this version. */
   readonly logFormat?: number;
-  /** Tells how much room the data directory has, in blocks of `bsize` bytes; the operating system by default. */
+  /** Returns the free space of the data directory, in blocks of `bsize` bytes. Defaults to the system call. */
   readonly statfs?: (path: string) => Promise<FileSystemSpace>;
-  /** Each function creates a protocol for the client address, before the node listens. */
+  /** Factories of the protocols to serve on the client address. Each is called before the node listens. */
   readonly protocols?: readonly ((service: Service) => Protocol)[];
   /** @deprecated Use `protocols`. */
   readonly lendTo?: (node: Service) => Borrower;

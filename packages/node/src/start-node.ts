@@ -19,12 +19,12 @@ import { logWalEvent } from "./log-lines/wal-events.js";
 import { demandWritable } from "./data-dir/writable-directory.js";
 
 /**
- * Starts a node: locks its directory, recovers its log, listens, and takes part once its cluster has formed.
- * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
+ * Starts a node: locks its directory, recovers its log and listens. The node joins in once its cluster has formed.
+ * @throws an error whose `code` `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
   const options = withDefaults(given);
-  // First, since a mount point without its disk is often not the node's to write to.
+  // This check comes first, because an unmounted mount point is often unwritable too, which would hide the cause.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);
   checkDataDirectory(options);
@@ -46,7 +46,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
     onSynced: (tookMs) => timings.logSync.observe(tookMs),
     onProgress: (segments, segmentsTotal) => lines.log(segments, segmentsTotal),
     onEvent: (event) => {
-      // Also when nobody waits for the batch that failed, as with the one that seals: the node must not go on (W1).
+      // The node must stop even if no caller is waiting for the failed batch, such as a sealing batch (W1).
       if (event.kind === "poisoned") node?.fail(event.error);
       else logWalEvent(logger, event);
     },
@@ -66,9 +66,9 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
   return node;
 }
 
-/** Marks the disks before anything is written to them, and returns what whoever runs the node should know of its directory. */
+/** Marks the mounted disks before anything is written to them, and returns warnings about the data directory. */
 function settleIn({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
-  // Without --init and --join an empty directory is refused anyway.
+  // Without --init or --join, an empty directory is rejected anyway, so unmarked disks need no warning.
   return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];
 }

@@ -1,3 +1,3 @@
-/** What the tests of a program need: nodes in the test's own process. The package `raftkv` has this as `raftkv/testing`. */
+/** Runs nodes inside a test's own process. The `raftkv` package exports this module as `raftkv/testing`. */
 export { freePorts, startNode, startTestCluster } from "./index.js";
 export type { RunningNode, TestCluster, TestClusterOptions } from "./index.js";

@@ -7,10 +7,10 @@ import { visible } from "../base/visible-text.js";
 
 const require = createRequire(import.meta.url);
 
-/** Turns a line of pino's JSON into what is written. */
+/** Converts one line of pino's JSON into the text to write. */
 export type LineFormat = (json: string) => string;
 
-/** Where log lines go. */
+/** Describes the destination of the log. */
 export interface LineReader {
   readonly isTerminal: boolean;
   readonly env: Environment;
@@ -27,17 +27,17 @@ interface LogRecord {
 
 export function lineFormat(style: LogStyle, { isTerminal, env }: LineReader): LineFormat {
   if (style === "json" || (style === "auto" && !isTerminal)) return (json) => json;
-  // NO_COLOR counts when it is set and not empty, whatever its value (no-color.org).
+  // NO_COLOR takes effect when it is set to any non-empty value (no-color.org).
   return isTerminal ? forTerminal({ colorize: (env["NO_COLOR"] ?? "") === "" }) : plainLine;
 }
 
 function forTerminal({ colorize }: { readonly colorize: boolean }): LineFormat {
   let pretty: typeof PinoPretty;
   try {
-    // It is loaded only here, because that takes 35 ms.
+    // pino-pretty takes 35 ms to load, so it is loaded only when needed.
     pretty = require("pino-pretty") as typeof PinoPretty;
   } catch (error) {
-    // The package `raftkv` has it as an optional dependency, which `npm install --omit=optional` leaves out.
+    // pino-pretty is an optional dependency of `raftkv`, so `npm install --omit=optional` leaves it out.
     if ((error as NodeJS.ErrnoException).code === "MODULE_NOT_FOUND") return plainLine;
     throw error;
   }
@@ -49,9 +49,9 @@ function forTerminal({ colorize }: { readonly colorize: boolean }): LineFormat {
 }
 
 /**
- * `2026-01-31T12:00:00.000Z INFO  n1 group 1 term 3: the message`, and behind a tab the other fields as `name=JSON`.
- * Control characters are written out, so a record is one line for grep, and no text of a client can pass for a line of
- * the node. `raftkv cluster start` reads these lines: see `last-words.ts` in packages/cli.
+ * Formats a record as `2026-01-31T12:00:00.000Z INFO  n1 group 1 term 3: the message`, followed by a tab and the other
+ * fields as `name=JSON`. Control characters are escaped, so each record is one line and a client's text cannot forge a
+ * log line. `raftkv cluster start` parses this format: see `last-words.ts` in packages/cli.
  */
 function plainLine(json: string): string {
   const { level, time, node, group, term, msg = "", ...facts } = JSON.parse(json) as LogRecord;

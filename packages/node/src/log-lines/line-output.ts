@@ -1,36 +1,32 @@
 import { setTimeout, type Timer } from "@raftkv/protocol/timers";
 
-/** How soon a reader that took nothing is tried again. */
+/** The retry delay when the output is full. */
 const RETRY_MS = 50;
-/** The same behind an error that is likely to last: a full disk, or a pipe without a reader. */
+/** The retry delay after an error that is likely to last, such as a full disk or a pipe with no reader. */
 const RETRY_FAILED_MS = 1_000;
 
-/** Writes without waiting, and returns how many bytes were taken. @throws EAGAIN when there is no room for any. */
+/** Writes without blocking, and returns the number of bytes written. @throws EAGAIN if the output is full. */
 export type WriteNow = (bytes: Buffer) => number;
 
-/**
- * - `written`: nothing waits.
- * - `full`: the reader has not taken what was written before.
- * - `failed`: the write met another error.
- */
+/** The result of a flush: "full" if the reader is behind, "failed" after any other write error. */
 export type Flushed = "written" | "full" | "failed";
 
 /**
- * Lines on their way to a reader who may stop reading. A line is written at once where there is room, since the last line before a
- * crash is the one that matters. Otherwise it waits in memory, and of too many the oldest are dropped: the newest say how things are.
+ * A non-blocking output for log lines. Each line is written immediately if possible, because the last line before a
+ * crash matters most. Otherwise the line is queued in memory, and the oldest lines are dropped when the queue is full.
  */
 export class LineOutput {
-  /** What may wait. The newest line is kept whatever its size. */
+  /** The size limit of the queue. The newest line is kept whatever its size. */
   waitingBytesMax: number;
-  /** Makes the line that stands in the place of so many dropped ones. */
+  /** Formats the line that replaces `count` dropped lines. */
   gapLine: (count: number) => string = (count) => `${count} lines were dropped\n`;
   readonly #writeNow: WriteNow;
-  /** The rest of a line of which a part is written. It is never dropped: the reader would get two halves as one line. */
+  /** The remainder of a partly written line. It is never dropped, because two lines would then run together. */
   #begun: Buffer | null = null;
   readonly #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #dropped = 0;
-  /** Dropped lines of which the reader has not been told. */
+  /** The number of dropped lines that no gap line has reported yet. */
   #untold = 0;
   #retry: Timer | null = null;
 
@@ -39,12 +35,12 @@ export class LineOutput {
     this.waitingBytesMax = waitingBytesMax;
   }
 
-  /** Lines that were dropped since the start. */
+  /** The total number of dropped lines. */
   get dropped(): number {
     return this.#dropped;
   }
 
-  /** Never waits, and never throws. */
+  /** Never blocks and never throws. */
   write(line: string | Uint8Array): void {
     const bytes = Buffer.from(line);
     if (bytes.length === 0) return;
@@ -58,7 +54,7 @@ export class LineOutput {
     }
   }
 
-  /** Writes what there is room for. The rest is tried again later, which keeps no process alive. */
+  /** Writes as much as possible, and schedules a retry for the rest. The timer does not keep the process alive. */
   flush(): Flushed {
     const flushed = this.#writeAll();
     if (flushed !== "written" && this.#retry === null) {
@@ -71,7 +67,7 @@ export class LineOutput {
     return flushed;
   }
 
-  /** Each line is a write of its own, so that lines of processes that share a pipe do not get into each other (PIPE_BUF). */
+  /** Writes each line separately, so that lines of processes that share a pipe do not interleave (PIPE_BUF). */
   #writeAll(): Flushed {
     try {
       for (;;) {

@@ -8,15 +8,15 @@ import type { LogLimits } from "./standard-streams.js";
 
 export type { Logger } from "pino";
 
-/** What every log line has beside the node's name. */
+/** The fields that every log line carries in addition to the node's name. */
 export interface LogPlace {
   readonly group: number;
   readonly term: number;
 }
 
 /**
- * Writes to standard output, in the style that `lineFormat` chooses. `place` is asked for each line that is written. No line waits
- * for its reader: a hung log service or a full disk of logs must not stop a node, and with it every other that writes there.
+ * Creates a logger that writes to standard output. `place` is called for every line. Logging never blocks, because a
+ * hung log service or a full log disk would otherwise stop every node that writes to it.
  */
 export function createLogger(
   level: LogLevel,
@@ -32,7 +32,7 @@ export function createLogger(
   return pino(options, { write: (json) => output.write(format(json)) });
 }
 
-/** The line that tells of dropped ones looks like all others, and is written at every log level. */
+/** Returns a formatter for the warning about dropped lines. The warning is written at every log level. */
 function gapLines(options: LoggerOptions, format: LineFormat): (count: number) => string {
   let line = "";
   const logger = pino({ ...options, level: "warn" }, { write: (json) => (line = format(json)) });

@@ -4,9 +4,9 @@ import type { Logger } from "./logger.js";
 const LINE_EVERY_MS = 2_000;
 
 /**
- * How far a node is that opens a long log or a large store: until the log is read nobody can ask it. It says so every two
- * seconds, and nothing when it is through by then. `raftkv cluster start` knows these lines by their field `opening`: while their
- * text changes it waits.
+ * Logs progress every two seconds while a node opens a long log or a large store, because the node cannot answer status
+ * requests until its log is read. `raftkv cluster start` recognizes these lines by their `opening` field, and keeps
+ * waiting as long as their text changes.
  */
 export class OpeningLines {
   readonly #logger: Logger;
@@ -24,7 +24,7 @@ export class OpeningLines {
     this.#tell({ opening: "log", segments }, `read ${segments} of ${segmentsTotal} segments of the log`);
   }
 
-  /** Of the store, so many more. */
+  /** Reports that `records` more records of the store have been scanned. */
   store(records: number): void {
     this.#records += records;
     this.#tell(

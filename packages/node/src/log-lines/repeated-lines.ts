@@ -1,10 +1,9 @@
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "./logger.js";
 
-/** Lines of one kind that are written before the others are counted. */
 const LINES_MAX = 10;
 
-/** Lines of one kind within one stretch of time. */
+/** The counts for one kind of warning in the current interval. */
 interface Kind {
   written: number;
   counted: number;
@@ -12,8 +11,8 @@ interface Kind {
 }
 
 /**
- * Warnings that strangers can cause as often as they like. Each line costs a write and pushes others out of sight, so of one kind only the
- * first ten in `everyMs` are written, and then one that tells how many more there were (C7).
+ * Rate-limits warnings that unauthenticated clients can trigger at will (C7). In each interval of `everyMs`, the first
+ * ten warnings of a kind are logged, followed by one line with the number of suppressed warnings.
  */
 export class RepeatedLines {
   readonly #logger: Logger;
@@ -25,7 +24,7 @@ export class RepeatedLines {
     this.#everyMs = everyMs;
   }
 
-  /** @param kind one of a few, which stand in the code: each is kept for `everyMs`. */
+  /** @param kind must come from a small fixed set, because each kind is kept in memory for `everyMs`. */
   warn(kind: string, facts: Readonly<Record<string, unknown>>, line: string): void {
     let found = this.#kinds.get(kind);
     if (found === undefined) {
@@ -39,7 +38,7 @@ export class RepeatedLines {
     } else found.counted += 1;
   }
 
-  /** Tells what was only counted. */
+  /** Logs the counts of the warnings that are still suppressed. */
   close(): void {
     for (const kind of this.#kinds.keys()) this.#end(kind);
   }

@@ -5,24 +5,24 @@ import type { KnobValues } from "../settings/knobs.js";
 import { LineOutput } from "./line-output.js";
 import type { WriteNow } from "./line-output.js";
 
-/** How long an ending process sleeps before it tries its reader again. */
+/** The pause between attempts to flush the log while the process exits. */
 const EXIT_RETRY_MS = 5;
 
 export type LogLimits = Pick<KnobValues, "logUnreadBytes" | "logExitWaitMs">;
 
-/** What Node.js keeps under a stream to a pipe, a socket or a terminal. There is none for a file, nor in a worker thread. */
+/** Node.js's internal handle of a pipe, socket or terminal. Files and the streams of worker threads have none. */
 interface WithHandle {
   readonly _handle?: { readonly setBlocking?: (blocks: boolean) => number } | null;
 }
 
-/** By file descriptor. All nodes of one process share them, or half a line of one could be followed by a line of another. */
+/** One output per file descriptor. All nodes in a process share them, so that partly written lines do not mix. */
 const outputs = new Map<1 | 2, LineOutput>();
 let limits: LogLimits = {
   logUnreadBytes: KNOBS.logUnreadBytes.default,
   logExitWaitMs: KNOBS.logExitWaitMs.default,
 };
 
-/** Standard output, for log lines. Of several nodes in one process the last one's limits count. */
+/** Returns the output for log lines. If a process runs several nodes, the limits of the last node apply. */
 export function standardOutput(given: LogLimits = limits): LineOutput {
   limits = given;
   const output = outputOf(1);
@@ -30,19 +30,18 @@ export function standardOutput(given: LogLimits = limits): LineOutput {
   return output;
 }
 
-/** Log lines that this process has dropped. */
 export function droppedLines(): number {
   return outputs.get(1)?.dropped ?? 0;
 }
 
 /**
- * From here on no write to `process.stderr` waits for its reader or keeps the process from ending, whoever makes it: Node.js
- * writes its own warnings there too. Only for a process that is a node and nothing else.
+ * Makes every write to `process.stderr` non-blocking, including Node.js's own warnings, so that a stalled reader cannot
+ * stop the process or delay its exit. Call this only in a process that runs nothing but a node.
  */
 export function neverWaitForStandardError(): void {
-  // With one reader for both, as with `2>&1` and under systemd, the last words belong behind the log lines that still wait.
+  // If both streams have the same reader (`2>&1`, systemd), the final error must follow the queued log lines.
   const output = outputOf(isSameFile(1, 2) ? 1 : 2);
-  // A stream gathers writes for `_writev` only while one is under way, and here each is done at once.
+  // `_writev` needs no override: a stream calls it only while a write is pending, and these complete at once.
   process.stderr._write = (chunk: string | Uint8Array, _encoding, done): void => {
     output.write(chunk);
     done();
@@ -59,8 +58,9 @@ function outputOf(fd: 1 | 2): LineOutput {
 }
 
 /**
- * Whether a write waits is a flag (O_NONBLOCK) that all processes with the same pipe or socket share, and Node.js puts it back when
- * one of them ends or starts a child. So it is set before every write. Node.js has no public call for that.
+ * Returns a non-blocking writer. All processes that share a pipe or socket also share its O_NONBLOCK flag, and Node.js
+ * resets the flag when one of them exits or spawns a child. The flag is therefore set before every write, through an
+ * internal handle because Node.js has no public API for it.
  */
 function writerTo(fd: 1 | 2): WriteNow {
   const stream = fd === 1 ? process.stdout : process.stderr;
@@ -70,13 +70,13 @@ function writerTo(fd: 1 | 2): WriteNow {
     try {
       return writeSync(fd, bytes);
     } finally {
-      // Everybody else who writes to a terminal expects to wait for it.
+      // Other programs that write to the terminal expect blocking writes.
       if (stream.isTTY) setBlocking(true);
     }
   };
 }
 
-/** The event loop runs no more, so this sleeps: for a reader that is behind, and no longer than the limit for one that has stopped. */
+/** Waits up to `logExitWaitMs` for a slow reader. The event loop has stopped, so this blocks the thread. */
 function flushAtExit(): void {
   const untilMs = performance.now() + limits.logExitWaitMs;
   const neverChanged = new Int32Array(new SharedArrayBuffer(4));
@@ -88,8 +88,8 @@ function flushAtExit(): void {
 }
 
 function isSameFile(one: number, other: number): boolean {
-  // As bigints also because, behind a plain stat of a pipe, `realpathSync` of Node.js stops early and modules are not found.
+  // `bigint` also avoids a Node.js bug: after a plain stat of a pipe, `realpathSync` stops early and imports fail.
   const [first, second] = [fstatSync(one, { bigint: true }), fstatSync(other, { bigint: true })];
-  // A system that has no numbers for its pipes gives 0 to all.
+  // Some systems report inode 0 for every pipe.
   return first.ino !== 0n && first.ino === second.ino && first.dev === second.dev;
 }

@@ -1,7 +1,7 @@
 import type { WalEvent } from "raft-ts";
 import type { Logger } from "./logger.js";
 
-/** Writes an event of the write-ahead log as a log line. A failure is left out: the node reports it and stops (W1). */
+/** Logs an event of the write-ahead log. Failures are skipped, because the node reports them when it stops (W1). */
 export function logWalEvent(logger: Logger, event: WalEvent): void {
   switch (event.kind) {
     case "opened":

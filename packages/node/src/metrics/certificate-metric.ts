@@ -1,12 +1,12 @@
 import { Gauge } from "prom-client";
 import type { Registry } from "prom-client";
 
-/** Of an address that speaks TLS; null where it does not. */
+/** The expiry time of an address's certificate, or null if the address does not use TLS. */
 export interface ShownCertificate {
   readonly certificateExpiresAtMs: number | null;
 }
 
-/** No certificate, no figure: one that is 0 would have expired in 1970. */
+/** An address without a certificate gets no sample, because 0 would mean that the certificate expired in 1970. */
 export function registerCertificateMetric(
   registry: Registry,
   addresses: Readonly<Record<"client" | "peer", () => ShownCertificate>>,

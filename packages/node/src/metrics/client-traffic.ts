@@ -7,7 +7,7 @@ const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
 const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
   wire === null ? [] : [{ code, wire }],
 );
-/** Denials travel as INVALID_ARGUMENT with a mark. They are counted apart, in places behind the last number. */
+/** Denials are sent as INVALID_ARGUMENT with a mark. They are counted in extra slots after the last error code. */
 const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, at) => ({
   code,
   wire: Math.max(...NUMBERED.map(({ wire }) => wire)) + 1 + at,
@@ -16,8 +16,8 @@ const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, a
 const CODES = [...NUMBERED, ...DENIALS];
 
 /**
- * What this node's clients were told: a reply is counted as it leaves, whoever made it, so the counts are what the clients
- * saw. Two additions a reply.
+ * Counts replies by operation and errors by code. Each reply is counted as it is sent, so the counts match the clients'
+ * view.
  */
 export class ClientTraffic {
   readonly #answers = new Float64Array(Math.max(...OPERATIONS.map(([, op]) => op)) + 1);

@@ -4,12 +4,12 @@ import type { ProgressStatus, RaftStatus } from "raft-ts";
 
 export interface FollowersSource {
   readonly tickMs: number;
-  /** Of the leader; null at any other node. */
+  /** Returns the Raft status if this node is the leader, otherwise null. */
   readonly raft: () => RaftStatus | null;
   readonly nameOf: (serverId: string) => string;
 }
 
-/** A leader's view of the others. Nothing at a follower, so that a sum over the nodes is right. */
+/** Only the leader reports these metrics, so that a sum over all nodes is correct. */
 export function registerFollowerMetrics(registry: Registry, source: FollowersSource): void {
   const perFollower = (
     name: string,

@@ -39,13 +39,13 @@ export interface MetricsSource {
   readonly peers: () => AcceptedPeers;
   readonly traffic: ClientTraffic;
   readonly timings: Timings;
-  /** Writes of clients that were given to the group. */
+  /** The number of client writes proposed to the group. */
   readonly proposed: () => number;
-  /** Ranges that wait until others are read. */
+  /** The number of range reads that are queued behind other reads. */
   readonly rangesWaiting: () => number;
   readonly tickMs: number;
   readonly historyKeepMs: number;
-  /** A member's name, by its server id. */
+  /** Maps a server id to the member's name. */
   readonly nameOf: (serverId: string) => string;
   readonly budget: () => {
     readonly inflightBytes: number;
@@ -59,13 +59,13 @@ export interface MetricsSource {
 
 export interface NodeMetrics {
   readonly registry: Registry;
-  /** Tells who leads now; null when nobody is known to. */
+  /** Reports the current leader, or null if none is known. */
   readonly leaderSeen: (name: string | null) => void;
 }
 
 let ofProcess: Registry | null = null;
 
-/** Memory, CPU, event loop and the like: measured once, however many nodes this process has had. */
+/** Returns the metrics of the process (memory, CPU, event loop), which all nodes in the process share. */
 function processMetrics(): Registry {
   if (ofProcess === null) {
     ofProcess = new Registry();
@@ -75,8 +75,8 @@ function processMetrics(): Registry {
 }
 
 /**
- * Prometheus metrics of one node. Figures that the parts keep anyway are read when they are asked for, so that counting
- * costs nothing on the way of a write. docs/reference/metrics.md says what each one means.
+ * Creates the Prometheus metrics of one node. Most values are read from the components at scrape time, so they add no
+ * cost to the write path. docs/reference/metrics.md describes each metric.
  */
 export function createMetrics(source: MetricsSource): NodeMetrics {
   const registry = new Registry();
@@ -94,7 +94,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   raftGauge("raftkv_raft_term", "Current term", (group) => group.status.currentTerm);
   raftGauge("raftkv_raft_is_leader", "1 while this node leads", (group) => (group.leads ? 1 : 0));
   raftGauge("raftkv_raft_has_leader", "1 while this node knows of a leader", (group) =>
-    // One that was stopped as it led, since its replica differs, is none any more.
+    // A leader that was halted because its replica diverged still names itself, but no longer counts.
     group.leader === null || (group.leader.name === source.node && !group.leads) ? 0 : 1,
   );
   raftGauge("raftkv_raft_commit_index", "Last committed index", (group) => group.status.commitIndex);
@@ -327,7 +327,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   });
   let lastLeader: string | null = null;
   const leaderSeen = (name: string | null): void => {
-    // An election without an outcome, or one that the old leader wins, is no change of leader.
+    // A failed election, or one that the previous leader wins, does not count as a change of leader.
     if (name === null || name === lastLeader) return;
     if (lastLeader !== null) leaderChanges.inc();
     lastLeader = name;

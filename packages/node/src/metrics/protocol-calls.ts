@@ -2,7 +2,7 @@ import { Counter } from "prom-client";
 import type { Registry } from "prom-client";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 
-/** Protocols count their own calls, and are asked for the counts at each scrape. */
+/** Each protocol counts its own calls. The counts are collected at scrape time. */
 export function registerProtocolCalls(registry: Registry, protocols: () => CombinedHandler): void {
   registry.registerMetric(
     new Counter({

@@ -1,7 +1,7 @@
 import { Counter, Gauge } from "prom-client";
 import type { Registry } from "prom-client";
 
-/** A figure that some part keeps anyway, read when Prometheus asks. */
+/** Registers a gauge that calls `read` at every scrape. */
 export function gauge(
   registry: Registry,
   name: string,
@@ -19,7 +19,7 @@ export function gauge(
   registry.registerMetric(metric);
 }
 
-/** As `gauge`, of something that only grows. */
+/** Registers a counter that calls `read` at every scrape. */
 export function counter(registry: Registry, name: string, help: string, read: () => number): void {
   const metric = new Counter({
     name,

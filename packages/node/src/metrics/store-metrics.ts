@@ -3,7 +3,7 @@ import type { Store, StoreSizes } from "@raftkv/store";
 import type { Registry } from "prom-client";
 import { gauge } from "./read-metric.js";
 
-/** What the store holds, and what it takes on disk and in memory; 0 at a witness, which has none. */
+/** Registers the store's revisions and sizes. They are all 0 on a witness, which has no store. */
 export function registerStoreMetrics(registry: Registry, store: () => Store | null): void {
   const revisions = (name: string, help: string, read: (store: Store) => number): void => {
     gauge(registry, name, help, () => {
@@ -22,7 +22,7 @@ export function registerStoreMetrics(registry: Registry, store: () => Store | nu
     "History is removed up to this revision",
     (now) => now.collected,
   );
-  // All sizes are of one moment, and LevelDB is asked once.
+  // The gauges of one scrape share a single query, so the sizes are consistent with each other.
   let asked: Promise<StoreSizes | null> | null = null;
   const sizes = (name: string, help: string, read: (sizes: StoreSizes) => number): void => {
     gauge(registry, name, help, async () => {
@@ -45,7 +45,7 @@ export function registerStoreMetrics(registry: Registry, store: () => Store | nu
   );
 }
 
-/** Null also when a snapshot took the store's place meanwhile. */
+/** Returns null if there is no store, or if a snapshot replaced the store during the query. */
 async function sizesOf(store: Store | null): Promise<StoreSizes | null> {
   try {
     return (await store?.sizes()) ?? null;

@@ -2,7 +2,7 @@ import type { StateMachine } from "@raftkv/fsm";
 import type { Registry } from "prom-client";
 import { counter, gauge } from "./read-metric.js";
 
-/** Streams and keys that expire. `machine` is null while there is none to read. */
+/** Registers the metrics of streams and expiring keys. `machine` returns null while the node has no store. */
 export function registerStreamMetrics(registry: Registry, machine: () => StateMachine | null): void {
   gauge(
     registry,
