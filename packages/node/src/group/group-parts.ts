@@ -42,29 +42,29 @@ import type { LogProposal } from "./writes/log-proposal.js";
 import { LogWrites } from "./writes/log-writes.js";
 import { PendingWrites } from "./writes/pending-writes.js";
 
-/** The core and the store of a group, as `openGroup` has recovered them from the disk. */
+/** The Raft core and the store of a group, as `openGroup` recovered them from disk. */
 export interface RecoveredGroup {
   readonly raft: Raft<LogProposal>;
   readonly pace: Pace;
-  /** Null at a witness, which applies nothing (R24). */
+  /** Null on a witness, which has no store (R24). */
   readonly replica: Replica | null;
   readonly appliedIndex: LogIndex;
 }
 
-/** The parts report to the group's event loop through these functions. None of them is called during the assembly. */
+/** Callbacks from the parts into the group's event loop. None is called while the group is being assembled. */
 export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"> {
   readonly isStopped: () => boolean;
-  /** Asks for a turn. */
+  /** Schedules a turn of the group's event loop. */
   readonly schedule: () => void;
   readonly step: (event: RaftEvent<LogProposal>) => void;
-  /** Steps a message that was held back. */
+  /** Passes a message that was held back to the Raft core. */
   readonly receive: (message: PeerMessage) => void;
   readonly onPersisted: (write: StorageWrite) => void;
-  /** A snapshot has brought everything up to `index`. */
+  /** Called when a snapshot that covers the log up to `index` has been installed. */
   readonly onInstalled: (index: LogIndex) => void;
-  /** The store is damaged, and nothing that waits for it will be answered from it. */
+  /** Called when the store is found damaged, so that pending requests cannot be answered from it. */
   readonly onHealing: () => void;
-  /** Stops the loop and tells the host; once the group has stopped, the error is ignored. */
+  /** Stops the loop and notifies the host. The error is ignored if the group has already stopped. */
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -83,16 +83,16 @@ export interface GroupParts {
   readonly writes: PendingWrites;
   readonly reads: PendingReads;
   readonly readers: Readers;
-  /** Null at a witness (R24). */
+  /** Null on a witness (R24). */
   readonly data: GroupData | null;
-  /** Null at a witness. */
+  /** Null on a witness. */
   readonly healing: Healing | null;
   readonly applier: Applies;
   readonly checkpointer: Checkpointer;
   readonly snapshotTasks: SnapshotTasks;
 }
 
-/** Builds and connects all parts of a group, for a member with data and for a witness alike. It starts nothing. */
+/** Builds and connects the parts of a group, for a data member or a witness, without starting them. */
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;
   const { appliedIndex, pace, raft, replica } = recovered;
@@ -142,7 +142,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     loop.onInstalled(index);
   };
   const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
-  // A damaged store applies nothing, and the log must go on all the same (R26).
+  // A damaged store applies nothing, but the log must keep accepting entries (R26).
   const unapplied = (): number =>
     healing?.isUnderWay === true ? 0 : raft.status().commitIndex - applier.appliedIndex;
   const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);
@@ -207,7 +207,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   };
 }
 
-/** Builds the queue of linearizable reads, and the two ways in which they pass an entry that takes long (R28, R29). */
+/** Builds the queue of linearizable reads, and the two mechanisms that let them bypass a slow entry (R28, R29). */
 function assembleReads(
   host: GroupHost,
   { raft, replica }: RecoveredGroup,
@@ -226,7 +226,7 @@ function assembleReads(
     self: serverId(host.record.serverId),
     standing: () => raft.status(),
     applied: () => replica.store?.applied ?? null,
-    // The question came with this format, and an older version would cut the connection for it.
+    // The survey was introduced with this log format. An older version would close the connection on receiving it.
     mayAsk: (member) => (host.logFormatOf(member) ?? 0) >= STREAMS_FORMAT,
     send: (member, message) => host.send(member, "snapshot", encodeSurveyMessage(message)),
     read: (readId) => step({ kind: "readByMajority", readId }),
@@ -325,7 +325,7 @@ function assembleCheckpointer(
     policy: options,
     logger,
     onTook: (tookMs) => timings.checkpoint.observe(tookMs),
-    // A witness has nothing to make durable: it keeps its log only for the members with data that lack it (R24).
+    // A witness has no store to checkpoint. It keeps its log only for data members that are behind (R24).
     checkpoint:
       data === null ? async () => applier.appliedIndex : () => data.replica.checkpoint(() => durable(log)),
     afterwards: (checkpoint) => compaction.after(checkpoint),

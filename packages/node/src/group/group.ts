@@ -20,16 +20,16 @@ import type { LogProposal } from "./writes/log-proposal.js";
 import { STOPPING, notLeader, rejected } from "../base/refusals.js";
 
 /**
- * The event loop of one Raft group: everything that arrives within one turn of Node's loop is stepped, then one Ready
- * is taken and carried out. So a burst of proposals is one batch, one fsync, and one message to each follower.
- * Nothing is awaited between reading the core's state and acting on it (R16).
+ * The event loop of one Raft group. All events that arrive within one turn of Node's event loop are passed to the Raft
+ * core, and then a single Ready is processed. A burst of proposals therefore costs one fsync and one message per
+ * follower. The loop never awaits between reading the core's state and acting on it (R16).
  */
 export class Group {
   readonly members: Members;
   readonly time: LeaderCalendar;
-  /** Null at a witness (R24). */
+  /** Null on a witness (R24). */
   readonly data: GroupData | null;
-  /** Null at a witness. */
+  /** Null on a witness. */
   readonly healing: Healing | null;
   readonly #host: GroupHost;
   readonly #parts: GroupParts;
@@ -74,17 +74,17 @@ export class Group {
     return this.#parts.reads.firstReadIndex;
   }
 
-  /** The leader's log time, at others that of the last entry applied (F5). */
+  /** The current log time on a leader; on other members, the log time of the last applied entry (F5). */
   get logTimeMs(): number {
     return this.#parts.duties.logTimeMs();
   }
 
-  /** The newest format of the log that every member understands; null while that is not known. */
+  /** The newest log format that every member supports, or null if that is not known yet. */
   get formatOfAll(): number | null {
     return this.#parts.duties.formatOfAll;
   }
 
-  /** Commands of clients that were applied since the start. */
+  /** The number of client commands applied since the node started. */
   get commandsCommitted(): number {
     return this.#committed;
   }
@@ -97,7 +97,7 @@ export class Group {
     return this.#parts.reads.size;
   }
 
-  /** The log's disk has finished nothing for long while the others commit, so they could elect another leader. */
+  /** Whether this node's disk is stuck while the other members keep committing, so they could elect another leader. */
   get isStalled(): boolean {
     return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
   }
@@ -110,7 +110,7 @@ export class Group {
     return leasesOf(this.status, monotonicMicros());
   }
 
-  /** Reads that a lease granted since the start, and how often it had ended before the answer (R19). */
+  /** Counts the reads granted by the leader lease, and those whose lease expired before the reply (R19). */
   get leaseReads(): PendingReads["leases"] {
     return this.#parts.reads.leases;
   }
@@ -119,7 +119,7 @@ export class Group {
     return this.#parts.leadership.elections;
   }
 
-  /** The index of the last checkpoint since the start; null before the first. */
+  /** The index of the latest checkpoint since the node started, or null if there has been none. */
   get checkpointIndex(): LogIndex | null {
     return this.#parts.checkpointer.lastIndex;
   }
@@ -128,12 +128,12 @@ export class Group {
     return this.#parts.leadership.leader;
   }
 
-  /** Whether this server leads at this moment, as the core has it. */
+  /** Whether the Raft core is the leader right now. */
   get leads(): boolean {
     return !this.#stopped && this.#parts.raft.isLeader;
   }
 
-  /** False at a witness (R24). */
+  /** False on a witness (R24). */
   get hasData(): boolean {
     return this.data !== null;
   }
@@ -153,13 +153,13 @@ export class Group {
     this.#schedule();
   }
 
-  /** A client is about to read this replica, so committed entries are applied without delay for a while. */
+  /** Notes that a client is about to read this replica, so committed entries are applied without delay for a while. */
   willRead(): void {
     this.#parts.readers.noteRead();
     this.#parts.applier.hurry();
   }
 
-  /** Has a majority confirm the read even if there is a lease, as when the lease ended before the answer was ready (R19). */
+  /** Confirms a read with a majority, ignoring the lease. Used when the lease expired before the reply (R19). */
   readByMajority(request: ReadRequest): void {
     if (this.#stopped) request.refused();
     else this.#parts.reads.addByMajority(request);
@@ -167,12 +167,12 @@ export class Group {
   }
 
   /**
-   * Steps the messages of a peer.
-   * @throws {FrameError | BadEntriesError} the bytes are not what they claim to be: the connection is cut (C6).
+   * Passes a peer's messages to the Raft core.
+   * @throws {FrameError | BadEntriesError} if the entries are malformed. The caller closes the connection (C6).
    */
   receive(frame: PeerFrame): void {
     if (this.#stopped) return;
-    // The clock is read after all of them arrived, so a promise to the leader never counts from too early (R19).
+    // The clock is read after the messages arrived, so the promise not to vote never starts too early (R19).
     const nowMicros = monotonicMicros();
     for (const received of frame.messages)
       if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
@@ -186,7 +186,10 @@ export class Group {
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /** Takes a message about the data of a snapshot (R23), a replica's hash, how far a member has applied (R29), or its clock (F11). */
+  /**
+   * Handles a message outside Raft: snapshot data (R23), a state hash, an applied survey (R29) or a clock reading
+   * (F11).
+   */
   dataMessage(from: ServerId, message: DataMessage): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;
@@ -198,32 +201,32 @@ export class Group {
     }
   }
 
-  /** Steps any other event: from a connection, an operator, or another part of the node. */
+  /** Passes any other event to the Raft core, such as a lost connection or an operator's command. */
   happened(event: RaftEvent<LogProposal>): void {
     const { catchUp, raft } = this.#parts;
     if (event.kind === "connectionLost") {
       catchUp.connectionLost(event.peer);
       this.healing?.connectionLost(event.peer);
     }
-    // These events mostly leave the core idle, and a turn for each would cost a follower three turns a batch.
+    // These events usually leave the core idle. Scheduling a turn for each would cost a follower three turns per batch.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }
 
-  /** Makes a checkpoint now; null when the group has stopped, or the checkpoint has failed. */
+  /** Takes a checkpoint now and returns its index, or null if the group has stopped or the checkpoint failed. */
   async checkpoint(): Promise<LogIndex | null> {
     return this.#stopped ? null : this.#parts.checkpointer.now();
   }
 
   /**
-   * Transfers leadership to the best placed member, if there is one (§3.10). It does nothing during another transfer, because the
-   * core's refusal would be taken for the end of that one.
+   * Transfers leadership to the most suitable member, if there is one (§3.10). Does nothing while another transfer is
+   * in progress, because the core's refusal would be mistaken for the failure of that transfer.
    */
   handOver(): void {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
   }
 
-  /** `ticks`: how many have fallen due since the last call. */
+  /** `ticks` is the number of ticks that have elapsed since the last call. */
   tick(nowMs: number, ticks: number): void {
     for (let left = ticks; left > 0; left -= 1) {
       this.happened({ kind: "tick" });
@@ -239,7 +242,7 @@ export class Group {
     this.#proposeOwn();
   }
 
-  /** The node is broken: nothing more is stepped, sent or applied, and waiting requests are told what is known (W1, C4). */
+  /** Stops at once after a fatal error. Pending requests fail, and nothing more is sent or applied (W1, C4). */
   halt(): void {
     this.#stopped = true;
     this.#parts.catchUp.drop();
@@ -248,7 +251,9 @@ export class Group {
     this.#abandon();
   }
 
-  /** Takes no more in, and answers what waits with what is known of it (C4). */
+  /**
+   * Stops accepting work, and fails each pending request with an error that says whether it may have taken effect (C4).
+   */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#parts.catchUp.drop();
@@ -258,7 +263,9 @@ export class Group {
     await this.#parts.checkpointer.idle();
   }
 
-  /** Other members apply the writes that wait, the one that met the damage too: this one cannot say with what result (C1). */
+  /**
+   * Fails the pending requests. Other members will still apply the writes, but this one cannot know the results (C1).
+   */
   #healingBegan(): void {
     this.#parts.writes.abandon();
     this.#parts.reads.abandon();
@@ -272,7 +279,7 @@ export class Group {
     this.members.abandon();
   }
 
-  /** Runs an action on the core; an exception ends this server. With `skipsIdleTurn` no turn follows if the core is idle. */
+  /** Runs an action on the core; an exception is fatal. With `skipsIdleTurn`, an idle core gets no further turn. */
   #step(action: () => void, skipsIdleTurn = false): void {
     if (this.#stopped) return;
     try {
@@ -321,8 +328,8 @@ export class Group {
   }
 
   /**
-   * The order in here is a rule: the log gets the entries before anybody reads them, and a message that promises that something
-   * is on disk waits for `#persisted` (R1).
+   * The order of these steps matters. Entries are handed to the log before anything reads them, and a message that
+   * promises durability waits for `#persisted` (R1).
    */
   #carryOut(ready: Ready<LogProposal>): void {
     const { applier, bodies, data, duties, leadership, logWrites, members } = this.#parts;
@@ -384,7 +391,7 @@ export class Group {
     this.#parts.writes.applied(index, term, result, this.#lost);
   }
 
-  /** Another leader's entry is committed in its place: it never happened, and may be sent again. */
+  /** Another leader's entry was committed at the proposal's index, so the write had no effect and can be retried. */
   readonly #lost = (proposal: LogProposal): void => proposal.refused(notLeader(this.leader));
 
   #fail(error: unknown): void {

@@ -1,46 +1,46 @@
-/** What takes room in flight. The budget alone sets `permitted`. */
+/** An operation that counts against the budget. Only the budget sets `permitted`. */
 export interface Permitted {
   readonly bytes: number;
-  /** Monotonic milliseconds. Who waits longer is taken out by `expire`. */
+  /** The deadline in monotonic milliseconds, after which `expire` removes the operation from the queue. */
   readonly expiresAtMs: number;
-  /** It holds a permit for its bytes. */
+  /** Whether the operation holds a permit for its bytes. */
   permitted: boolean;
 }
 
 export interface ByteBudgetOptions<T> {
-  /** What may be in flight. Never smaller than the largest holder, or that one would wait for ever (C2). */
+  /** The most bytes in flight. It should be at least the size of the largest operation (C2). */
   readonly limitBytes: number;
-  /** What may wait beside it: whoever comes when that is full is turned away at once (C7). */
+  /** The most bytes in the queue. An operation that does not fit is rejected immediately (C7). */
   readonly waitingBytesMax: number;
-  /** One that waited has its permit now. */
+  /** Called when a queued operation gets its permit. */
   readonly onGranted: (holder: T) => void;
 }
 
-/** What a waiting one costs beside its bytes. */
+/** The memory charged for a queued operation in addition to its own bytes. */
 const WAITING_OVERHEAD_BYTES = 256;
 
-/** So many that wait put off the next look at all of them by a millisecond: so looking never takes more than a few percent of the time. */
+/** Full scans of the queue are 1 ms apart per this many waiters, which keeps them to a few percent of the time. */
 const LOOKED_AT_PER_MS = 1024;
 
-/** Places in front of the queue that may stand empty before it is moved up. */
+/** The queue array is compacted when it has more than this many unused slots at the front. */
 const HEAD_MAX = 1024;
 
 /**
- * Bytes in flight over the whole node, first come first served (C2). A permit is held from `take` to `give`. Whoever
- * finds room gets it without an allocation; the others wait in a plain array, without a promise or a closure each.
+ * Limits the bytes in flight across the node, in FIFO order (C2). A permit is held from `take` until `give`. Granting a
+ * permit allocates nothing, and waiters are kept in a plain array without a promise or closure each.
  */
 export class ByteBudget<T extends Permitted> {
   readonly limitBytes: number;
   readonly #waitingBytesMax: number;
   readonly #onGranted: (holder: T) => void;
   #inflightBytes = 0;
-  /** Those from `#head` on wait, in the order in which they came. */
+  /** The waiters are the elements from `#head` on, in order of arrival. */
   #queue: T[] = [];
   #head = 0;
   #waitingBytes = 0;
-  /** No waiting one expires before this. */
+  /** A lower bound on the waiters' deadlines. */
   #nextExpiryMs = Infinity;
-  /** Not before this all that wait are looked at again. */
+  /** The earliest time for the next full scan of the queue. */
   #nextLookMs = 0;
   #granting = false;
 
@@ -59,12 +59,13 @@ export class ByteBudget<T extends Permitted> {
   }
 
   /**
-   * - `granted`: it holds a permit now, and `give` must follow.
-   * - `waiting`: `onGranted` follows, unless `expire` or `remove` take it out before.
-   * - `full`: too many wait already; nothing was taken.
+   * Requests a permit.
+   * - `granted`: the holder has the permit and must call `give`.
+   * - `waiting`: `onGranted` will be called, unless `expire` or `remove` dequeues the holder first.
+   * - `full`: the queue is full, and nothing has changed.
    */
   take(holder: T): "granted" | "waiting" | "full" {
-    // Also what would fit waits behind those who came before: else a large one might wait for ever.
+    // An operation that would fit still queues behind earlier ones. Otherwise a large one could starve.
     if (this.waiting === 0 && this.#fits(holder)) {
       this.#grant(holder);
       return "granted";
@@ -77,7 +78,7 @@ export class ByteBudget<T extends Permitted> {
     return "waiting";
   }
 
-  /** Gives the permit back, if there is one: so every path may call it, and none can do so twice. */
+  /** Returns the holder's permit, if it has one. It is safe to call more than once. */
   give(holder: T): void {
     if (!holder.permitted) return;
     holder.permitted = false;
@@ -86,8 +87,8 @@ export class ByteBudget<T extends Permitted> {
   }
 
   /**
-   * Takes out those whose time is over; they hold nothing. In the order in which they came. Those in front are told at once,
-   * since they would be the next to be granted; those behind when all are looked at, which is the rarer the more wait (C5).
+   * Removes and returns expired waiters in order of arrival. The front of the queue is checked on every call, because
+   * it is granted next. The rest is scanned less often as the queue grows (C5).
    */
   expire(nowMs: number): T[] {
     if (nowMs < this.#nextExpiryMs) return [];
@@ -96,7 +97,7 @@ export class ByteBudget<T extends Permitted> {
     return this.remove((holder) => holder.expiresAtMs <= nowMs);
   }
 
-  /** Takes out those that wait and match; they hold nothing. In the order in which they came. */
+  /** Removes and returns the matching waiters in order of arrival. */
   remove(matches: (holder: T) => boolean): T[] {
     if (this.waiting === 0) return [];
     const removed: T[] = [];
@@ -115,12 +116,12 @@ export class ByteBudget<T extends Permitted> {
     }
     this.#queue = kept;
     this.#head = 0;
-    // The one in front may have been too large, and gone with it is what held up the others.
+    // A large operation that was blocking the queue may have been removed.
     this.#grantWaiting();
     return removed;
   }
 
-  /** Nothing in flight lets anything through: the largest one, however small the limit was meant to be. */
+  /** When nothing is in flight any operation fits, even one that exceeds the limit. */
   #fits(holder: T): boolean {
     return this.#inflightBytes === 0 || this.#inflightBytes + holder.bytes <= this.limitBytes;
   }
@@ -130,7 +131,7 @@ export class ByteBudget<T extends Permitted> {
     holder.permitted = true;
   }
 
-  /** Whoever is granted may end at once and give back: the loop that runs already goes on then. */
+  /** `onGranted` may call `give` synchronously. In that case the loop that is already running continues. */
   #grantWaiting(): void {
     if (this.#granting) return;
     this.#granting = true;

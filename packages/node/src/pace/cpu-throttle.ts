@@ -1,26 +1,25 @@
 import { performance } from "@raftkv/protocol/timers";
 import { processorWaitMs } from "./processor-wait.js";
 
-/** The share is adjusted this often. */
+/** The interval at which the share is adjusted. */
 const WINDOW_MS = 100;
-/** Processors are contended when the event loop waited for one for more than this part of the time. */
+/** The CPUs are contended if the event loop spent more than this fraction of the time waiting for one. */
 const WAITED_MAX = 0.05;
-/** A share is a part of one processor. With the largest share there are no pauses. */
+/** A share is a fraction of one CPU. At `SHARE_MAX` the work is never paused. */
 const SHARE_MIN = 0.2;
 const SHARE_MAX = 2;
-/** A share is halved as long as others wait, and grows slowly when they do not. */
+/** The share grows by this much per window without contention, and is halved in a window with contention. */
 const SHARE_GROWTH = 0.02;
 const HURRY_FACTOR = 1.15;
-/** No pause is longer, however much work was done at once. */
 const PAUSE_MAX_MS = 100;
 const MICROS_PER_MS = 1_000;
 
-/** The clocks that a throttle reads, all in milliseconds since some moment. */
+/** The clocks that a throttle reads, each in milliseconds from an arbitrary origin. */
 export interface ProcessorClock {
   readonly nowMs: () => number;
-  /** The processor time of all threads of this process. */
+  /** The CPU time used by all threads of this process. */
   readonly ranMs: () => number;
-  /** The time that the event loop waited for a processor. */
+  /** The time that the event loop has spent waiting for a CPU. */
   readonly waitedMs: () => number;
 }
 
@@ -34,11 +33,10 @@ export const PROCESS_CLOCK: ProcessorClock = {
 };
 
 /**
- * Throttles work that can wait, so that it takes no processor from work that cannot: a member that was away catches up while
- * others, perhaps on the same machine, answer clients. With processors to spare it goes at full speed.
+ * Throttles background work, such as a member catching up, so that it does not take CPU time from processes on the same
+ * machine that serve clients. When there are idle CPUs, the work runs at full speed.
  *
- * The share of one processor that this process may take grows additively and shrinks multiplicatively, as TCP shares a link
- * (Chiu, Jain, 1989).
+ * The process's CPU share follows additive increase and multiplicative decrease, as in TCP (Chiu and Jain, 1989).
  */
 export class CpuThrottle {
   readonly #clock: ProcessorClock;
@@ -71,18 +69,18 @@ export class CpuThrottle {
     return pauseMs;
   }
 
-  /** Raises the smallest share, for work that would never end at the present one. */
+  /** Raises the minimum share, for work that would never finish at the current rate. */
   hurry(): void {
     this.#shareMin = Math.min(HURRY_FACTOR * this.#shareMin, SHARE_MAX);
     this.#share = Math.max(this.#share, this.#shareMin);
   }
 
-  /** Lowers the smallest share, for work that will end much sooner than it must. */
+  /** Lowers the minimum share, for work that is well ahead of schedule. */
   ease(): void {
     this.#shareMin = Math.max(this.#shareMin / HURRY_FACTOR, SHARE_MIN);
   }
 
-  /** The work is done, so later work begins with the smallest share again. */
+  /** Resets the minimum share when the work is finished. */
   done(): void {
     this.#shareMin = SHARE_MIN;
   }

@@ -1,9 +1,9 @@
-/** A request or a watch of this size is bounded well enough by the limits on their numbers, and is not counted. */
+/** Requests and watches up to this size are not counted, since the limits on their number already bound them. */
 const USUAL_BYTES = 1024;
-/** A client may keep this much whatever the others keep. */
+/** Every client may use this many bytes, regardless of what other clients use. */
 const CLIENT_BYTES_MIN = 256 * 1024;
 
-/** Counts the keys, names and values that the node keeps for all requests under way and all watches (C7). */
+/** Counts the bytes of keys, names and values that the node holds for requests in progress and for watches (C7). */
 export class KeptBytes {
   readonly bytesMax: number;
   bytes = 0;
@@ -12,13 +12,12 @@ export class KeptBytes {
     this.bytesMax = bytesMax;
   }
 
-  /** Opens the account of one client. */
   account(): KeptAccount {
     return new KeptAccount(this);
   }
 }
 
-/** Counts the bytes that one client keeps. A client gets half of the limit at most, so that it cannot shut the others out. */
+/** Counts the bytes held for one client. A client gets at most half of the limit, so it cannot starve the others. */
 export class KeptAccount {
   readonly #all: KeptBytes;
   #bytes = 0;
@@ -31,7 +30,7 @@ export class KeptAccount {
     return Math.floor(this.#all.bytesMax / 2);
   }
 
-  /** Says why so many more bytes cannot be kept; null if they can. */
+  /** Returns the reason why `bytes` more bytes do not fit, or null if they do. */
   whyNoRoom(bytes: number): string | null {
     const own = this.#bytes + bytes;
     if (bytes <= USUAL_BYTES || own <= CLIENT_BYTES_MIN) return null;
@@ -40,7 +39,7 @@ export class KeptAccount {
     return `requests and watches keep ${all.bytes} bytes, ${this.#bytes} of them this connection's: --max-kept-bytes is ${all.bytesMax}, and a connection gets half`;
   }
 
-  /** `give` must follow with the same number. */
+  /** The caller must later call `give` with the same number. */
   take(bytes: number): void {
     if (bytes > USUAL_BYTES) this.#add(bytes);
   }

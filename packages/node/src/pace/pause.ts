@@ -1,19 +1,17 @@
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 
-/** The shortest pause. */
 const PAUSE_MS = 1;
-/** However long a turn took, the next one begins after this. */
 const PAUSE_MAX_MS = 250;
-/** A turn of unknown length gets a third of the time, which lets some 170 MB/s through at most. */
+/** Work of unknown duration gets a third of the time, which limits it to about 170 MB/s. */
 const UNKNOWN_FACTOR = 2;
 const UNKNOWN_MAX_MS = 50;
 
-/** Pauses after a turn of heavy work that is not urgent, so that everything else gets its part of the time (C5). */
+/** Pauses heavy background work between event-loop turns, so that other work gets its share of the time (C5). */
 export function pauseFor(ms: number, onOver: () => void): void {
   setTimeout(onOver, Math.min(Math.max(ms, PAUSE_MS), PAUSE_MAX_MS));
 }
 
-/** Pauses after the turn that has just begun, for twice as long as that turn takes with everything else in it. */
+/** Measures the current event-loop turn, and then pauses for twice as long as it took. */
 export function pauseAfterTurn(onOver: () => void): void {
   const beganMs = performance.now();
   setTimeout(() => {

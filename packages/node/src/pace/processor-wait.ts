@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 
-/** Of the thread that runs the event loop: nanoseconds that it ran, nanoseconds that it waited for a processor, and how often it ran. */
+/** The main thread's scheduler statistics: nanoseconds running, nanoseconds waiting for a CPU, and timeslices. */
 const PATH = "/proc/self/schedstat";
 const NANOS_PER_MS = 1_000_000;
 
-/** How long the event loop could have run and was not given a processor, in milliseconds since the process began: others wanted them. 0 where nobody knows, as outside of Linux. */
+/** Returns the total milliseconds that the event loop was runnable but had no CPU, or 0 if unknown (outside Linux). */
 export function processorWaitMs(path: string = PATH): number {
   try {
     const [, waited] = readFileSync(path, "latin1").split(" ");

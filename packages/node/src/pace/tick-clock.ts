@@ -1,13 +1,13 @@
-/** How late a turn of the event loop comes under load, at most. */
+/** The longest event-loop delay that is expected under load. */
 const LATE_MS = 20;
 
 /**
- * Counts the ticks that have fallen due. A timer of Node.js begins anew when it has run, so whatever kept the event loop busy comes on top: with
- * turns of 6 ms there were 80 ticks a second instead of 100, and an election timeout of 500 ms took 620.
+ * Counts elapsed ticks by the clock. Counting timer callbacks would run slow, because Node.js restarts an interval
+ * after each callback: with 6 ms turns, a 500 ms election timeout would take 620 ms.
  *
- * What a longer stall swallowed is not made up: the leader may have been heard, or a majority may have answered it, and that
- * lies unread in a socket. For the same reason one turn never counts more than a third of an election timeout, which may
- * be a few ticks only: else a stall of its own ended a leader's term (R7).
+ * Ticks lost in a longer stall are dropped, because a heartbeat or its reply may be waiting unread in a socket. For the
+ * same reason, one turn never counts more than a third of the election timeout. Otherwise a leader could step down
+ * because of its own stall (R7).
  */
 export class TickClock {
   readonly #tickMs: number;
@@ -21,7 +21,7 @@ export class TickClock {
     this.#dueMs = nowMs + tickMs;
   }
 
-  /** How many there are since the last call; with ticks of 10 ms up to 3. `nowMs` is monotonic. */
+  /** Returns the ticks elapsed since the last call (at most 3 with 10 ms ticks). `nowMs` is monotonic. */
   take(nowMs: number): number {
     if (nowMs < this.#dueMs) return 0;
     const due = 1 + Math.floor((nowMs - this.#dueMs) / this.#tickMs);

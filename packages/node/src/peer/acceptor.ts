@@ -34,59 +34,59 @@ import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
 const CLOSE_REFUSED = 1008;
-/** How long one that was refused may take to read why. */
+/** The time a rejected peer has to read the reason before its connection is closed. */
 const REFUSED_MS = 1_000;
 const MISDIRECTED = 421;
-/** Nobody has business with HTTP here: each is told so at once. */
+/** A small limit is enough, because every plain HTTP request to this address is rejected immediately. */
 const HTTP_REQUESTS_MAX = 16;
-/** How often those are looked at that do not read what they were told. */
+/** The interval for checking certificates, and connections that do not read their responses. */
 const LOOK_MS = 250;
 
-/** What strangers may take of this node at its peer address (C7). */
+/** Limits on the resources that connections to the peer address may use (C7). */
 export interface AcceptorLimits {
-  /** From the connection to the end of the hello. */
+  /** The time allowed from connecting until the hello is complete. */
   readonly handshakeMs: number;
-  /** Connections that have not said hello. */
+  /** The most connections that have not sent a hello yet. */
   readonly waiting: number;
-  /** Of a frame of a member; before the hello it is `PEER_HELLO_BYTES_MAX`. */
+  /** The largest frame from a member. Before the hello, the limit is `PEER_HELLO_BYTES_MAX`. */
   readonly frameBytes: number;
 }
 
-/** The way back over a connection that a peer has dialled. */
+/** Sends replies over a connection that a peer has dialled. */
 export interface ReplyChannel {
   readonly closed: boolean;
-  /** Drops the frame when the connection is gone. */
+  /** Drops the frame if the connection is closed. */
   send(frame: PackedFrame): void;
 }
 
 export interface AcceptorOptions {
   readonly listen: HostPort;
-  /** Null: without TLS. */
+  /** Null if TLS is off. */
   readonly certificates: LiveCertificates | null;
   readonly limits: AcceptorLimits;
   readonly logRepeatMs: number;
   readonly logger: Logger;
   readonly identity: () => PeerIdentity;
   readonly meet: (peer: PeerIdentity) => PeerRefusal | null;
-  /** A peer has come that looked for another member here. */
+  /** Called when a peer connects that expected a different member at this address. */
   readonly onMisdirected: (peer: PeerIdentity) => void;
-  /** A peer that is who it says has come. */
+  /** Called when a peer's hello has been accepted. */
   readonly onGreeted: (peer: PeerHello) => void;
-  /** A frame of a peer that is who it says. Throws a typed error when it cannot be trusted: the connection is cut (C6). */
+  /** Handles a frame from an accepted peer. If it throws, the connection is closed (C6). */
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
   readonly onPing: (peer: PeerHello, data: Buffer) => void;
-  /** The last connection of this lane from that peer is gone. */
+  /** Called when the last connection from this peer on this lane has closed. */
   readonly onLost: (peer: PeerHello) => void;
 }
 
-/** The peer address: takes the connections over which the others send to this node. */
+/** Listens on the peer address and accepts the connections over which other members send to this node. */
 export class PeerAcceptor {
   readonly #options: AcceptorOptions;
   readonly #http: Server;
   readonly #sockets: WebSocketServer;
   readonly #door: ConnectionGate;
   readonly #lines: RepeatedLines;
-  /** How many connections of each peer and lane are open: a new one often comes before the old one is known to be gone. */
+  /** Counts open connections per peer and lane. A new one often arrives before the old one is known to be dead. */
   readonly #open = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
   #looker: Timer | null = null;
@@ -118,27 +118,27 @@ export class PeerAcceptor {
     });
   }
 
-  /** Connections that have not said hello. */
+  /** The number of connections that have not sent a hello yet. */
   get waiting(): number {
     return this.#door.waiting;
   }
 
-  /** Connections that were cut for what came over them, or did not come. */
+  /** The number of connections closed because of invalid data or a timeout. */
   get cutCount(): number {
     return this.#cutCount;
   }
 
-  /** Connections that were not let in, or gave way to others. */
+  /** The number of connections that were rejected, or evicted to make room for others. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** Of the certificate that members are shown, in milliseconds since 1970; null: there is none. */
+  /** The expiry of this node's peer certificate in milliseconds since 1970, or null without TLS. */
   get certificateExpiresAtMs(): number | null {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  /** Returns the address that it is bound to. */
+  /** Starts listening and returns the bound address. */
   async listen(): Promise<HostPort> {
     const bound = await listen(this.#http, this.#options.listen);
     this.#looker = setInterval(() => {
@@ -161,7 +161,7 @@ export class PeerAcceptor {
     });
   }
 
-  /** Ends the connections of those of whom `isCut` says so; when they come again they are told why. */
+  /** Closes the connections of the peers that match `isCut`. They learn the reason when they reconnect. */
   cut(isCut: (peer: PeerHello) => boolean): void {
     for (const [socket, peer] of this.#peers) if (isCut(peer)) socket.terminate();
   }
@@ -179,10 +179,10 @@ export class PeerAcceptor {
     }
   }
 
-  /** @param said how the upgrade request calls who dials; null: it is of a version that does not say. */
+  /** @param said the peer's name from the upgrade request, or null if its version does not send one. */
   #connected(socket: WebSocket, under: Socket, said: string | null): void {
     let peer: PeerHello | null = null;
-    // What still comes of one that was refused or cut is not looked at.
+    // Once the connection has been rejected or closed, further data is ignored.
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
     const name = (): string => peer?.name ?? said ?? `a stranger at ${remoteOf(under)}`;
@@ -194,7 +194,7 @@ export class PeerAcceptor {
     const deadline = setTimeout(() => cut("no hello came in time"), handshakeMs);
     const back = wayBack(socket, under);
     const bytesBefore = under.bytesRead;
-    // A frame is whole only at its end: what comes of it until then is bounded here.
+    // `ws` only delivers complete frames, so the size of a partial hello is limited here.
     const measure = (): void => {
       if (under.bytesRead - bytesBefore > PEER_HELLO_BYTES_MAX)
         cut(`its hello is larger than ${PEER_HELLO_BYTES_MAX} bytes`);
@@ -250,7 +250,7 @@ export class PeerAcceptor {
       setTimeout(() => socket.terminate(), REFUSED_MS).unref();
       return null;
     }
-    // Sent after the peer's identity is on disk: the answer confirms it (R25).
+    // The welcome confirms that the peer's identity is on disk, so it is sent after `meet` (R25).
     socket.send(encodePeerWelcome(this.#options.identity(), Math.min(hello.versionMax, PEER_VERSION_MAX)));
     return hello;
   }
@@ -298,13 +298,13 @@ function wayBack(socket: WebSocket, under: Socket): ReplyChannel {
       return socket.readyState !== WebSocket.OPEN;
     },
     send(frame) {
-      // Head and frame in one piece; `ws` would write them as two.
+      // The header and the frame go out in one write, where `ws` would use two.
       if (!this.closed) under.write(withHead(frame, false));
     },
   };
 }
 
-/** Somebody took this for the client address. */
+/** Answers a client that mistook the peer address for the client address. */
 function misdirected(response: ServerResponse): void {
   response.writeHead(MISDIRECTED, { "content-type": "text/plain" });
   response.end("this is raftkv's address for other nodes; clients have one of their own\n");

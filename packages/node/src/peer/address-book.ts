@@ -3,19 +3,21 @@ import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember } from "../settings/options.js";
 
 /**
- * Keeps the other addresses at which members may be found. A change of the configuration needs a leader, and there is
- * none while most members have come back under other addresses. So they are also looked for where `--initial-cluster` has them, where
- * they say that they are, and where others have heard so. All of that only says whom to dial: the server id in the answer decides (R25).
- * Nothing of it is stored, since it is heard again after a restart.
+ * Keeps alternative addresses for members. Updating an address in the configuration needs a leader, and there is none
+ * if most members have restarted at new addresses. Members are therefore also dialled at the addresses in
+ * `--initial-cluster`, at those they advertise, and at those that other members report.
+ *
+ * These addresses are only hints, and the server id in the handshake identifies the member (R25). They are not stored,
+ * because the node learns them again after a restart.
  */
 export class AddressBook {
-  /** The addresses in this start's `--initial-cluster`, by name. */
+  /** The addresses in the current `--initial-cluster`, by name. */
   readonly #listed: ReadonlyMap<string, string>;
-  /** Where members have said that they are, by server id. */
+  /** The addresses that members advertise, by server id. */
   readonly #said = new Map<string, string>();
-  /** Where this node reached each member last, and where that one said it was at the time, by server id. */
+  /** The address at which this node last reached each member, and the one it advertised then, by server id. */
   readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
-  /** Where each member said that all are, by its server id. */
+  /** The member list that each member reported, by the reporter's server id. */
   readonly #told = new Map<string, readonly PeerMember[]>();
 
   constructor(initialCluster: readonly InitialMember[]) {
@@ -23,25 +25,26 @@ export class AddressBook {
   }
 
   /**
-   * `peer` is a member of this cluster, and has said who it is.
-   * @param address where this node dialled it; null when it is the one that dialled.
+   * Records the addresses in the handshake of `peer`, which must be a member of this cluster.
+   * @param address the address that this node dialled, or null if the peer dialled.
    */
   heard(peer: PeerIdentity, own: PeerIdentity, address: string | null = null): void {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#said.set(peer.serverId, peer.advertisePeer);
     else this.#said.delete(peer.serverId);
-    // A node that is where it was is dialled by those that moved. Two that have both moved need a third to tell them.
+    // Members that moved can dial a node that did not. Two members that both moved need a third to find each other.
     if (mayHaveMoved(own)) this.#told.set(peer.serverId, peer.members);
   }
 
-  /** Where a server has said that it is; null when it was not met, or has not moved. */
+  /** Returns the address that a server advertises, or null if it has not connected or has not moved. */
   said(serverId: string): string | null {
     return this.#said.get(serverId) ?? null;
   }
 
   /**
-   * The members as others are told: each where it has said that it is, unless it answers where the configuration has it. What it says
-   * may be of no use to others, as behind a forwarded port, and a node of an older version dials nothing but what it is told.
+   * Returns the member list to send to peers. Each member has its advertised address, unless it answers at its
+   * configured one. The advertised address may be unreachable, for example behind port forwarding, and older versions
+   * dial only the address in this list.
    */
   asHeard(members: readonly PeerMember[]): readonly PeerMember[] {
     return members.map((member) => {
@@ -52,7 +55,7 @@ export class AddressBook {
     });
   }
 
-  /** The other addresses of a member. One that was never met has none: whoever answered there could take its name. */
+  /** Returns a member's alternative addresses. One without a known id has none, since any node could claim its name. */
   elsewhere({ name, peer, serverId }: PeerMember): string[] {
     if (serverId === null) return [];
     const told = [...this.#told.values()].flat().filter((member) => member.serverId === serverId);
@@ -64,8 +67,8 @@ export class AddressBook {
 }
 
 /**
- * Until the members have been changed once, each node has the addresses that it was started with, and may reach a member by a way of its
- * own, as through a tunnel. That way is not gone round unless the member itself is somewhere else than it was.
+ * Whether a node may have changed its address. Until the first membership change, each node uses the addresses it was
+ * started with, which may be private routes such as tunnels. Those are bypassed only if the member has moved.
  */
 function mayHaveMoved({ advertisePeer, members, membersIndex, serverId }: PeerIdentity): boolean {
   return (

@@ -2,7 +2,7 @@ import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 
-/** Whether a peer is who it says, as far as this node knows (R25); null when it is talked to. */
+/** Checks a peer's identity against what this node knows (R25). Returns the reason to reject it, or null. */
 export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
   const known = formation.members.find((member) => member.name === peer.name);
@@ -12,7 +12,7 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
       message: `${record.name} is of cluster ${record.clusterId}, ${peer.name} is of ${peer.clusterId}`,
     };
   }
-  // Once it has formed, what it began with is in its members' logs, and in the cluster's id.
+  // This check is unnecessary once the cluster has formed, because the cluster id covers the restored snapshot.
   const source = record.restored?.source ?? null;
   if (record.clusterId === null && peer.clusterId === null && source !== peer.restored) {
     return {
@@ -52,8 +52,9 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
 }
 
 /**
- * Nodes that were told different members would form clusters with different ids, or one that elects nobody. So whoever has not formed one
- * compares, also with who has; what has changed since then says nothing about how it began. Null: they are the same.
+ * Returns a message if the two nodes were started with different initial members, otherwise null. Such nodes would form
+ * clusters with different ids, or fail to elect a leader. Only a node that has not formed a cluster compares the lists,
+ * and only with a peer whose membership has never changed.
  */
 function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
   if (record.clusterId !== null || record.start === "join" || peer.membersIndex > 0) return null;
@@ -71,7 +72,7 @@ function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
   );
 }
 
-/** Without the addresses: one member may be known under several. */
+/** Addresses are left out, because a member may be known under several. */
 function listOf(members: readonly PeerMember[]): string {
   return members
     .map(({ name, witness }) => (witness ? `${name}/witness` : name))
@@ -81,7 +82,7 @@ function listOf(members: readonly PeerMember[]): string {
 
 function unknown(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
   const { record, members } = formation;
-  // A cluster that has this node as a member to come may be one whose members it was not told.
+  // A joining node accepts any member of a cluster that expects it, since it may not have been given all their names.
   const expectsThis = peer.members.some(({ name }) => name === record.name);
   if (!formation.formed && record.start === "join" && peer.clusterId !== null && expectsThis) return null;
   const add =
@@ -113,7 +114,7 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
         "its data directory was replaced, and with it went what it had promised",
     };
   }
-  // A member that was added and is met for the first time. Those that form a cluster compare their lists by its id.
+  // A newly added member must be of the kind it was added as. For founding members, the cluster id covers this.
   const itself = peer.members.find((member) => member.name === peer.name);
   if (own.clusterId !== null && known?.serverId === null && itself !== undefined) {
     if (itself.witness === known.witness) return null;

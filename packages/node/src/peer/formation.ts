@@ -10,7 +10,7 @@ import type { NodeOptions } from "../settings/options.js";
 import { checkPeer } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 
-/** Why a peer is not talked to. */
+/** The reason why a peer is rejected. */
 export interface PeerRefusal {
   readonly code: PeerRefusalCode;
   readonly message: string;
@@ -21,43 +21,41 @@ type Members = Pick<NodeRecord, "members" | "membersIndex">;
 const NONE: Members = { members: [], membersIndex: 0 };
 
 export interface FormationContext {
-  /** The newest format of the log that this node understands. */
+  /** The newest log format that this node supports. */
   readonly logFormat: number;
-  /** This node knows its cluster: it may take part. Once. */
+  /** Called once, when this node knows its cluster and may take part in Raft. */
   readonly onFormed: () => void;
-  /** Who the members are, or where, has changed. */
+  /** Called when the members or their addresses have changed. */
   readonly onMembers: () => void;
-  /** The cluster has removed this server. */
+  /** Called when the cluster has removed this server. */
   readonly onRemoved: () => void;
 }
 
 /**
- * Who is who, and where (R25). Every node makes up its server id at random, and a new cluster forms once every member has
- * every other's id on disk: a node takes part only after all others have confirmed that they recorded it. From then on a
- * member that comes back under a known name with another id, because its disk was wiped, is refused by everyone: so it
- * cannot vote again in a term in which it voted, or forget an entry that it acknowledged.
+ * Tracks the identities and addresses of the members (R25). Every node picks a random server id, and takes part in a
+ * new cluster only after all other members have confirmed that they stored that id. A member whose disk was wiped
+ * returns with a different id and is rejected, so it cannot vote twice in a term or forget an acknowledged entry.
  *
- * Afterwards the members are those of the configuration in the log (R21). The newest that is known to be committed is kept in
- * node.json and told in every handshake: so a node that joins, and one whose own log ends long ago, finds the others where
- * they are now.
+ * Once the cluster has formed, the members come from the configuration in the log (R21). The newest committed member
+ * list is stored in node.json and sent in every handshake, so that a joining or outdated node can find the others.
  */
 export class Formation {
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
   readonly #addressBook: AddressBook;
   #record: NodeRecord;
-  /** Of the configuration in force, while that is not committed. */
+  /** The members of the current configuration, while it is uncommitted. */
   #uncommitted: Members = NONE;
-  /** Servers that the committed configuration says were removed. */
+  /** The ids of removed servers, according to the committed configuration. */
   #removed: ReadonlySet<string> = new Set();
-  /** Members that said they have this node's id on disk. */
+  /** The names of the members that have confirmed storing this node's id. */
   readonly #confirmedBy = new Set<string>();
 
-  /** Who answered at the address of each member, by its name. Many answer before this node has opened its log. */
+  /** The server that answered at each member's address, by name. It may answer before this node has opened its log. */
   readonly #answered = new Map<string, Answered>();
-  /** What each server understood when it was met last, by its id. */
+  /** The newest log format that each server supported in its last handshake, by server id. */
   readonly #logFormats = new Map<string, number>();
-  /** What the cluster's log holds, as far as this node has applied it: who understands less is refused. */
+  /** The cluster's log format, as far as this node has applied. Peers that do not support it are rejected. */
   #logFormat = LOG_FORMAT_BASE;
 
   constructor(options: NodeOptions, record: NodeRecord, context: FormationContext) {
@@ -75,7 +73,7 @@ export class Formation {
     return this.#record.clusterId !== null;
   }
 
-  /** The members of the configuration in force and, until another one is committed, those of the one before. */
+  /** The members of the current configuration, plus those of the previous one until the current one is committed. */
   get members(): readonly MemberRecord[] {
     const { members: newer } = this.#uncommitted;
     if (newer.length === 0) return this.#record.members;
@@ -83,7 +81,7 @@ export class Formation {
     return [...newer, ...this.#record.members.filter(({ name }) => !names.has(name))];
   }
 
-  /** The members that have not been met, or have not confirmed this node. */
+  /** The names of the members that have not connected yet, or have not confirmed this node's id. */
   get missing(): string[] {
     return this.#record.members
       .filter(({ name }) => name !== this.#record.name)
@@ -95,7 +93,7 @@ export class Formation {
     return this.members.find((member) => member.serverId === id) ?? null;
   }
 
-  /** Where clients find a leader. */
+  /** Returns the leader hint that directs clients to `server`, or null if its client address is unknown. */
   hintOf(server: string, term: Term): LeaderHint | null {
     const { client = null, name = "" } = this.member(server) ?? {};
     return client === null ? null : { name, address: client, term };
@@ -105,45 +103,44 @@ export class Formation {
     return this.members.find((member) => member.name === name)?.serverId ?? null;
   }
 
-  /** Whether a server was removed, as far as is known to be committed. */
+  /** Whether the server's removal is known to be committed. */
   wasRemoved(id: string): boolean {
     return this.#removed.has(id);
   }
 
-  /** The format that is in force in the log here. */
   get logFormat(): number {
     return this.#logFormat;
   }
 
-  /** Another format is in force: those that do not understand it are cut. */
+  /** Records a new log format. Peers that do not support it are disconnected. */
   logFormatRaised(format: number): void {
     this.#logFormat = format;
     this.#context.onMembers();
   }
 
-  /** The newest format that a server understands, as it said last; null when it was not met. */
+  /** Returns the newest log format that a server supports, or null if it has not connected yet. */
   logFormatOf(id: string): number | null {
     return id === this.#record.serverId ? this.#context.logFormat : (this.#logFormats.get(id) ?? null);
   }
 
-  /** Who answered last where this node looked for a member; null when nobody did. */
+  /** Returns the server that last answered when this node dialled the member, or null. */
   answered(name: string): Answered | null {
     return this.#answered.get(name) ?? null;
   }
 
-  /** Where a server says that it runs; null when nothing speaks against the configuration. */
+  /** Returns the address that a server advertises, or null if there is no sign that it has moved. */
   runsAt(id: string): string | null {
     return id === this.#record.serverId
       ? formatHostPort(this.#options.advertisePeer)
       : this.#addressBook.said(id);
   }
 
-  /** Where else a member is looked for. */
+  /** Returns the alternative addresses at which a member is dialled. */
   elsewhere(member: MemberRecord): string[] {
     return this.#addressBook.elsewhere(member);
   }
 
-  /** The members as they stand in a configuration's directory. */
+  /** Returns the members as entries for a configuration's directory. */
   entries(): MemberEntry[] {
     return this.#record.members.map(({ client, name, peer, serverId: id, witness }) => ({
       name,
@@ -155,7 +152,7 @@ export class Formation {
     }));
   }
 
-  /** What this node says of itself in every handshake. */
+  /** Returns the identity that this node sends in every handshake. */
   identity(): PeerIdentity {
     const { clusterId, name, serverId: own, members, membersIndex, restored } = this.#record;
     return {
@@ -171,19 +168,19 @@ export class Formation {
     };
   }
 
-  /** A group of one has nobody to wait for. */
+  /** Forms a single-node cluster immediately, since there are no peers to wait for. */
   start(): void {
     if (!this.formed) this.#formWhenComplete();
   }
 
-  /** This server takes part from now on. Durable before it does, so that it never does so again without its log. */
+  /** Durably records that this server is about to take part in Raft, so that it never restarts without its log. */
   begun(): void {
     if (!this.#record.begun) this.#save({ ...this.#record, begun: true });
   }
 
   /**
-   * A configuration is in force, or has become committed (R21). What is older than what was heard from others says nothing
-   * about where they are now: a node that catches up goes through all configurations that there were.
+   * Handles a configuration that has taken effect or been committed (R21). A node that catches up replays all past
+   * configurations, so one that is older than the member list learned from peers is ignored.
    */
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
     const directory = configuration.directory ?? null;
@@ -210,26 +207,26 @@ export class Formation {
     this.#context.onMembers();
   }
 
-  /** Durable before anything is done about it: this server does not serve again. */
+  /** Durably records that this server was removed, so that it never serves again. */
   removed(): void {
     if (!this.#record.removed) this.#save({ ...this.#record, removed: true });
   }
 
-  /** The directory does not start again, since the members that remember more may be away by then (R27). */
+  /** Marks the directory as an outdated copy. The members that can prove it may be down at the next start (R27). */
   foundOlder(evidence: string): void {
     if (this.#record.olderCopy === undefined) this.#save({ ...this.#record, olderCopy: evidence });
   }
 
   /**
-   * Judges what a peer says of itself, and records it durably before anything is answered.
-   * @param address where this node dialled it; null when it is the one that dialled.
+   * Checks a peer's identity and stores it durably. Returns the reason to reject the peer, or null.
+   * @param address the address that this node dialled, or null if the peer dialled.
    */
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (this.#isReplaced(peer)) this.#context.onRemoved();
     this.#adopt(peer);
     const refusal = checkPeer(this, peer);
     if (refusal !== null) {
-      // It was started again, with another list: what it confirmed was for the one before.
+      // The peer may have restarted with a different member list, which voids its earlier confirmation.
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
       return refusal;
     }
@@ -248,12 +245,12 @@ export class Formation {
     return null;
   }
 
-  /** A peer looked for another member at this address. Where members have swapped theirs, that is how they hear of each other. */
+  /** Learns addresses from a peer that expected another member here. Members that swapped addresses need this. */
   overhear(peer: PeerIdentity): void {
     if (checkPeer(this, peer) === null) this.#locate(peer, null);
   }
 
-  /** Only a member of this very cluster is believed where it is, and where the others are (R25). */
+  /** Only members of this cluster are trusted to report addresses (R25). */
   #locate(peer: PeerIdentity, address: string | null): void {
     if (!this.formed || peer.clusterId !== this.#record.clusterId || this.member(peer.serverId) === null)
       return;
@@ -263,7 +260,7 @@ export class Formation {
     if (all() !== before) this.#context.onMembers();
   }
 
-  /** Members that are committed behind those that have this server are without it: it was removed, and missed that (R25). */
+  /** Whether the peer has a newer member list without this server, which means that it missed its own removal (R25). */
   #isReplaced({ clusterId, members, membersIndex }: PeerIdentity): boolean {
     const { record } = this;
     const isLater = clusterId === record.clusterId && membersIndex > record.membersIndex;
@@ -271,28 +268,28 @@ export class Formation {
   }
 
   /**
-   * A member of this node's cluster, or of the one that has taken this joining node in, knows of later members than this
-   * node does. Both are told from who says so: they know this server by its id.
+   * Adopts the peer's member list if it is newer than this node's, or if this node is joining the peer's cluster. In
+   * both cases the list must contain this server's id.
    */
   #adopt(peer: PeerIdentity): void {
     const { clusterId, membersIndex, name, serverId: own, start } = this.#record;
     const { members } = peer;
     if (peer.clusterId === null || !members.some((known) => known.name === name && known.serverId === own))
       return;
-    // Who was away while the others formed the cluster, and changed it since, can meet all who formed it no more.
+    // A founding member also joins if the cluster changed while it was away, since other founders may be gone.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
     if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
     const adopted = members.map((member) => this.#withKnownClient(member));
     const joined = { clusterId: peer.clusterId, members: adopted, membersIndex: peer.membersIndex };
-    // Its log begins with nobody: who the voters were is in that of the others (R21).
+    // A joining node starts with an empty configuration, and learns the voters from the leader's log (R21).
     this.#save({ ...this.#record, ...joined, start: joins ? "join" : start });
-    // What is committed at or behind it is in its place.
+    // A committed member list at the same or a later index supersedes the uncommitted one.
     if (peer.membersIndex >= this.#uncommitted.membersIndex) this.#uncommitted = NONE;
     this.#context.onMembers();
     if (joins) this.#context.onFormed();
   }
 
-  /** The entry was truncated, and with it goes where it said that the others are (R21). */
+  /** Drops the member list of a configuration entry that was truncated (R21). */
   #forgetUncommitted(): void {
     if (this.#uncommitted === NONE) return;
     this.#uncommitted = NONE;
@@ -303,7 +300,7 @@ export class Formation {
     return this.#withKnownClient({ name, serverId: id, peer, client, witness });
   }
 
-  /** What a member said of itself goes before what the others wrote down then. */
+  /** Prefers the client address that the member itself advertised to the one in the member list. */
   #withKnownClient(member: MemberRecord): MemberRecord {
     const known = member.serverId === null ? null : this.member(member.serverId);
     return known?.client === null || known === null ? member : { ...member, client: known.client };
@@ -314,7 +311,7 @@ export class Formation {
     const known = members.find((member) => member.name === peer.name);
     if (known === undefined || (known.serverId === peer.serverId && known.client === peer.advertiseClient))
       return;
-    // Once the cluster has formed, the log says who is who.
+    // Once the cluster has formed, server ids come only from the log.
     if (this.formed && known.serverId !== peer.serverId) return;
     this.#save({
       ...this.#record,
@@ -343,14 +340,14 @@ function isSame(one: Members, other: Members): boolean {
   );
 }
 
-/** Where clients find the members that they may ask: those that have data. */
+/** Returns the client addresses of the members that have data. */
 export function memberAddresses({ members }: Formation): MemberAddress[] {
   return members.flatMap(({ client, name, serverId: id, witness }) =>
     client === null || id === null || witness ? [] : [{ name, client }],
   );
 }
 
-/** What a node waits for before it can take part. */
+/** Describes what the node is waiting for before it can take part. */
 export function whyNotFormed({ missing, record }: Formation): string {
   const { members, name, start } = record;
   if (start === "init") return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;

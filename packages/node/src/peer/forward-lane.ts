@@ -4,19 +4,19 @@ import type { ReplyChannel } from "./acceptor.js";
 import { LaneConnection } from "./lane.js";
 import type { Dialling } from "./member-lane.js";
 
-/** Both ends of the lane `forward` at one node. Whatever they throw cuts the connection (C6). */
+/** A node's handlers for both directions of the `forward` lane. If one throws, the connection is closed (C6). */
 export interface ForwardEnds {
-  /** A member asks this node as its leader. */
+  /** Handles requests that a member forwards to this node as the leader. */
   onCalls(bytes: Buffer, back: ReplyChannel): void;
   onAnswers(bytes: Buffer): void;
   onUp(): void;
-  /** Nothing that was sent to this member will be answered. */
+  /** Called when the connection is lost. Requests already sent to this member will not be answered. */
   onDown(member: string): void;
 }
 
 /**
- * The lane over which this node asks one member what only the leader does. It is dialled on first use, to where the control lane has found
- * the member, and ends with that lane: so it is never dialled to a member that is away, or whose version does not know it.
+ * The lane over which this node forwards requests to the leader. It is dialled on first use, at the address of the
+ * control lane, and closes with that lane. It is therefore never dialled to a member that is down or too old for it.
  */
 export class ForwardLane {
   readonly #dialling: Dialling;
@@ -29,12 +29,12 @@ export class ForwardLane {
     this.#ends = ends;
   }
 
-  /** The member runs a version that takes nothing over this lane. */
+  /** Whether the member runs a version that does not support this lane. */
   get isUnknownThere(): boolean {
     return this.#found !== null && this.#found.version < PEER_VERSION_OF_FORWARD;
   }
 
-  /** Tells whether frames can be sent now. If not, it dials when it can, and `onUp` follows. */
+  /** Returns whether frames can be sent now. If not, the lane is dialled if possible, and `onUp` reports success. */
   open(): boolean {
     if (this.#connection !== null) return this.#connection.up;
     if (this.#found === null || this.isUnknownThere) return false;
@@ -53,18 +53,18 @@ export class ForwardLane {
     return false;
   }
 
-  /** False: nothing of it was sent. */
+  /** Returns false if the frame was not sent. */
   send(frame: PackedFrame): boolean {
     return this.#connection?.send(frame) ?? false;
   }
 
-  /** The control lane is up, to this address and with this version of the peer protocol. */
+  /** Records that the control lane is connected to `address`, with this version of the peer protocol. */
   found(address: string, version: number): void {
     this.close();
     this.#found = { address, version };
   }
 
-  /** Nothing is dialled until the member is found again. */
+  /** Closes the lane. It is not dialled again until the next call to `found`. */
   close(): void {
     const connection = this.#connection;
     this.#found = null;

@@ -18,56 +18,56 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;
-/** Pings without an answer after which a connection counts as dead: the other end may be gone without a word. */
+/** A connection is considered dead after this many unanswered pings. */
 const PINGS_UNANSWERED_MAX = 3;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
-/** Raft's own window is far below; what goes over it is dropped, and Raft sends it again. */
+/** Frames are dropped above this limit, and Raft resends them. Raft's own window is much smaller. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface LaneOptions {
   readonly lane: AnyLane;
-  /** Of this node. */
+  /** This node's name. */
   readonly name: string;
   readonly peerName: string;
   readonly address: string;
   readonly frameBytesMax: number;
-  /** Null: without TLS. */
+  /** Null if TLS is off. */
   readonly certificates: LiveCertificates | null;
   readonly logger: Logger;
   readonly identity: () => PeerIdentity;
-  /** Judges the other's answer; null takes it. */
+  /** Checks the peer's welcome. Returns the reason to reject it, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;
-  /** The other does not take this node. */
+  /** Called when the peer rejects this node. */
   readonly onRefused: (code: string) => void;
   readonly onUp: (peer: PeerAcceptance) => void;
-  /** Takes what the other sends behind its welcome. An exception cuts the connection (C6). */
+  /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
   readonly onDown: () => void;
-  /** Sets the timer for the next try; `setTimeout` unless given. */
+  /** Schedules the next connection attempt. Defaults to `setTimeout`. */
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
-/** A zero mask leaves the bytes as they are, and both ends skip the work. Masks guard proxies against browsers only. */
+/** A zero mask lets both ends skip WebSocket masking, which only protects proxies from browsers. */
 function zeroMask(mask: Buffer): void {
   mask.fill(0);
 }
 
-/** One dialled connection, over which this node sends to one peer; it dials again for as long as it is open. */
+/** An outgoing connection to one peer. It reconnects until it is closed. */
 export class LaneConnection {
   readonly #options: LaneOptions;
   #socket: WebSocket | null = null;
-  /** What is below that one, once it is there. */
+  /** The socket underneath the WebSocket, once the upgrade has completed. */
   #stream: Socket | null = null;
   #up = false;
   #closed = false;
   #retryMs = RETRY_MS_MIN;
   #retryTimer: Timer | null = null;
-  /** The last try ended by a word of one of the two ends. */
+  /** Whether the last attempt ended because one side rejected the other. */
   #wasRefused = false;
   #pingTimer: Timer | null = null;
   #pingsUnanswered = 0;
-  /** The last complaint that was logged: the same one is not told twice in a row. */
+  /** The last warning logged, kept so that it is not logged twice in a row. */
   #complaint: string | null = null;
 
   constructor(options: LaneOptions) {
@@ -107,18 +107,18 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
-      // It lasts. One that the other end cuts for whatever comes over it would be made anew fifty times a second.
+      // The backoff is reset only by a pong. Otherwise a peer that keeps closing would be redialled 50 times a second.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));
     socket.on("error", (error) => {
-      // After a refusal it is only that this end gave up.
+      // After a rejection, the error only reports that this side closed the socket.
       if (!this.#wasRefused) this.#complain(whyNotDialled(error, this.#options.certificates !== null));
     });
     socket.on("close", () => this.#lost(socket));
   }
 
-  /** Null when the address is none: it may stand in the log all the same, and must not end whoever reads it. */
+  /** Returns null if the address is invalid. A bad address in the Raft log must not crash the nodes that read it. */
   #open(): WebSocket | null {
     const { address, certificates, frameBytesMax, name } = this.#options;
     try {
@@ -136,30 +136,29 @@ export class LaneConnection {
     }
   }
 
-  /** Returns false when the bytes were dropped: Raft expects a network that loses. */
+  /** Returns false if the frame was dropped. Raft tolerates lost messages. */
   send(frame: PackedFrame): boolean {
     if (!this.#up || this.#socket === null || this.#stream === null) return false;
     if (this.#socket.readyState !== WebSocket.OPEN || this.#socket.bufferedAmount > BUFFERED_BYTES_MAX)
       return false;
-    // Head and frame in one piece; `ws` would write them as two.
+    // The header and the frame go out in one write, where `ws` would use two.
     this.#stream.write(withHead(frame, true));
     return true;
   }
 
-  /** Sends a ping with this data, if there is a connection. */
   ping(data: Buffer): void {
     if (this.#up && this.#socket?.readyState === WebSocket.OPEN) this.#socket.ping(data);
   }
 
-  /** Gives up the connection, if there is one, for a new one with a new handshake. */
+  /** Drops the current connection, if any, to force a new handshake. */
   redial(): void {
     this.#retryMs = RETRY_MS_MIN;
     this.#socket?.terminate();
   }
 
   /**
-   * The other end has just dialled, so it is there: what waits for its next try, up to a second and a half, dials now. Not
-   * behind a refusal, which would only come again.
+   * Dials now instead of waiting up to 1.5 s for the next attempt. It is called when the peer has just dialled this
+   * node and so is known to be up. It does nothing after a rejection, which would only be repeated.
    */
   hurry(): void {
     if (this.#retryTimer === null || this.#wasRefused) return;
@@ -192,7 +191,7 @@ export class LaneConnection {
         this.#refused(socket, refusal);
         return;
       }
-      // What the other said of the members may have made this connection needless.
+      // The peer's member list may have caused this connection to be closed.
       if (this.#closed) return;
       this.#up = true;
       this.#complaint = null;
@@ -220,7 +219,7 @@ export class LaneConnection {
     this.#pingsUnanswered = 0;
     const progress = new LinkProgress();
     this.#pingTimer = setInterval(() => {
-      // What the system holds of it comes on top.
+      // Pings queue behind data. A link that is still draining gets extra time for the data in the kernel's buffers.
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
@@ -241,9 +240,9 @@ export class LaneConnection {
     const wasUp = this.#up;
     this.#up = false;
     if (wasUp && !this.#closed) this.#options.onDown();
-    // Whoever was told may have closed it.
+    // `onDown` may have closed this connection.
     if (this.#closed) return;
-    // Jitter keeps the members from dialling in step.
+    // Jitter keeps the members from all dialling at the same time.
     const delay = this.#retryMs * (0.5 + Math.random());
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
     this.#retryTimer = (this.#options.retryAfter ?? setTimeout)(() => this.dial(), delay);

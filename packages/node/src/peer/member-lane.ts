@@ -3,28 +3,29 @@ import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
 export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
-  /** Judges the answer of who was found at `address`; null takes it. */
+  /** Checks the welcome of the peer at `address`. Returns the reason to reject it, or null. */
   readonly meet: (peer: PeerIdentity, address: string) => string | null;
   readonly onUp: (peer: PeerAcceptance, address: string) => void;
 }
 
-/** What all lanes to one member have in common. */
+/** The options that all lanes to one member share. */
 export type Dialling = Omit<MemberLaneOptions, "lane" | "address" | "onUp" | "onDown">;
 
 /**
- * One lane to a member that may move. A new address is in force before it is committed (R21), which may take this very member's
- * acknowledgement, and before the member runs there; it may also be mistyped. So the connection to where it was serves until
- * the one to where it is to be is up. While none is up, every address that the member may have is dialled, and the first to answer serves.
+ * One lane to a member whose address may change. A new address takes effect before it is committed (R21), but it may be
+ * mistyped or not in use yet, and the commit may need this member's acknowledgement. The old connection is therefore
+ * used until the new one is up. While no connection is up, all known addresses are dialled and the first to answer is
+ * used.
  */
 export class MemberLane {
   readonly #options: MemberLaneOptions;
-  /** By address. */
+  /** The connections, by address. */
   readonly #connections = new Map<string, LaneConnection>();
-  /** The one that is up. */
+  /** The connection that is up, if any. */
   #serving: LaneConnection | null = null;
-  /** Where the configuration has the member. */
+  /** The member's address in the configuration. */
   #address: string;
-  /** Where it was before that; null once it has answered where it is to be. */
+  /** The member's previous address, or null once it has answered at the current one. */
   #former: string | null = null;
   #elsewhere: readonly string[] = [];
   #closed = false;
@@ -38,7 +39,7 @@ export class MemberLane {
     return this.#serving !== null;
   }
 
-  /** Dials the addresses that are of use now, and gives up the others. */
+  /** Dials the addresses that are needed now, and closes the connections to all others. */
   dial(): void {
     if (this.#closed) return;
     const wanted = this.#wanted();
@@ -55,39 +56,35 @@ export class MemberLane {
     }
   }
 
-  /** The member is to be found at `address` from now on. */
+  /** Changes the member's configured address. */
   move(address: string): void {
     if (address === this.#address) return;
-    // Where it has never answered it need not be looked for any more.
+    // An address at which the member never answered is dropped.
     const former = this.#serving?.address ?? this.#former ?? this.#address;
-    // They are the same when the change was truncated or taken back, or when the member had moved before.
+    // The two are equal if the change was truncated or reverted, or if the member had already moved.
     this.#former = former === address ? null : former;
     this.#address = address;
     this.dial();
   }
 
-  /** The member is looked for at these as well, whenever there is no connection. */
+  /** Sets alternative addresses, which are dialled whenever no connection is up. */
   alsoAt(addresses: readonly string[]): void {
     this.#elsewhere = addresses;
     this.dial();
   }
 
-  /** See `LaneConnection.send`. */
   send(frame: PackedFrame): boolean {
     return this.#serving?.send(frame) ?? false;
   }
 
-  /** See `LaneConnection.ping`. */
   ping(data: Buffer): void {
     this.#serving?.ping(data);
   }
 
-  /** See `LaneConnection.redial`. */
   redial(): void {
     for (const connection of this.#connections.values()) connection.redial();
   }
 
-  /** See `LaneConnection.hurry`. */
   hurry(): void {
     for (const connection of this.#connections.values()) connection.hurry();
   }

@@ -32,10 +32,10 @@ import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 
-/** A floor that has risen is told to the others at most so often. */
+/** The shortest interval at which a raised watermark is sent to the other members. */
 const TELL_FLOOR_MS = 250;
 
-/** What one frame between members may hold: ample for Raft's largest message and for the largest single entry. */
+/** Returns the size limit of a peer frame, which is ample for Raft's largest message and for the largest entry. */
 function peerFrameBytesMax(options: NodeOptions): number {
   return Math.max(64 * 1024 * 1024, 2 * largestWriteBytes(options));
 }
@@ -46,34 +46,34 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
-  /** What uses the lane `forward`. */
+  /** Returns the handlers of the `forward` lane. */
   readonly forwarding: () => ForwardEnds;
   readonly onFrame: (frame: PeerFrame) => void;
   readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
-  /** A peer that sent to this node does not any more. */
+  /** Called when a peer's control connection to this node has closed. */
   readonly onConnectionLost: (peer: ServerId) => void;
-  /** What was in flight to this peer may be lost. */
+  /** Called when messages in flight to this peer may have been lost. */
   readonly onUnreachable: (peer: ServerId) => void;
-  /** A member said that this server was removed. */
+  /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
-  /** This node must end, and take part no more. */
+  /** Called on a fatal error. */
   readonly onFailed: (error: unknown) => void;
 }
 
 /** The lanes to one member. */
 interface Link {
-  /** Where the member is to be found, committed or not. */
+  /** The member's address in the current configuration, which may be uncommitted. */
   address: string;
-  /** What the committed members say of it: when that changes, the handshakes have something new to tell. */
+  /** The member's committed server id. When it changes, the lanes repeat their handshakes. */
   serverId: string | null;
   readonly lanes: Readonly<Record<Lane, MemberLane>>;
   readonly forward: ForwardLane;
 }
 
-/** The connections between the members: every lane dialled to each of the others, and taken from each. */
+/** The connections between members. This node dials each lane to every other member, and accepts theirs. */
 export class PeerTransport {
   readonly #options: TransportOptions;
-  /** Shown to those that dial this node, and to those that it dials. */
+  /** Presented on both incoming and outgoing connections. */
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
@@ -112,7 +112,7 @@ export class PeerTransport {
         if (lane !== "forward") this.#links.get(name)?.lanes[lane].hurry();
       },
       onFrame: (peer, bytes, back) => {
-        // The handshake named another cluster, or was made before the cluster formed: not a member's word (R25).
+        // Frames are ignored if the handshake named another cluster, or happened before the cluster formed (R25).
         if (peer.clusterId === null || peer.clusterId !== formation.record.clusterId) return;
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
@@ -121,7 +121,7 @@ export class PeerTransport {
         const floor = decodeFloorPing(peer.serverId, data);
         if (floor !== null && formation.member(peer.serverId) !== null) this.#floors.heard(floor);
       },
-      // Heartbeats come over the control lane: its end is the first sign of a leader that died (R4).
+      // Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4).
       onLost: (peer) => {
         if (peer.lane !== "control") return;
         if (this.#closing === null) void this.#floors.save();
@@ -130,15 +130,12 @@ export class PeerTransport {
     });
   }
 
-  /** Returns the address that it is bound to. */
+  /** Starts listening and returns the bound address. */
   listen(): Promise<HostPort> {
     return this.#acceptor.listen();
   }
 
-  /**
-   * Dials everyone else, and goes on doing so: to be called at the start, and whenever the members have changed. Who is no
-   * member any more is cut.
-   */
+  /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
   connect(): void {
     if (this.#closed) return;
     const { formation } = this.#options;
@@ -148,7 +145,7 @@ export class PeerTransport {
     for (const [name, link] of this.#links) {
       const member = wanted.get(name);
       if (member?.peer === link.address) continue;
-      // The same server is reached where it was until it answers at its new address. Another one under its name is dialled anew.
+      // A server that moved keeps its old connection until the new one is up. A different server gets new lanes.
       if (member !== undefined && member.serverId !== null && member.serverId === link.serverId) {
         link.address = member.peer;
         for (const lane of LANES) link.lanes[lane].move(member.peer);
@@ -171,7 +168,7 @@ export class PeerTransport {
     );
   }
 
-  /** Every handshake is made again, with the cluster's id in it: what comes over an older one is not taken (R25). */
+  /** Repeats every handshake with the new cluster id, because frames on older connections are ignored (R25). */
   formed(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
@@ -186,7 +183,7 @@ export class PeerTransport {
     this.#floors.tick(nowMs);
   }
 
-  /** Tells the others this server's floor, if it has risen (R27). */
+  /** Sends this server's watermark to the other members if it has risen (R27). */
   sendWatermark(): void {
     const floor = this.#floors.own();
     if (floor === this.#toldFloor) return;
@@ -194,36 +191,38 @@ export class PeerTransport {
     for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(floor));
   }
 
-  /** What has come to the peer address. */
+  /** Statistics about incoming connections. */
   get accepted(): AcceptedPeers {
     return this.#acceptor;
   }
 
-  /** Whether what is sent to this peer goes out. */
+  /** Whether the control lane to this peer is up. */
   reaches(peer: ServerId): boolean {
     const member = this.#options.formation.member(peer);
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
-  /** What a server understands; null for one that is out of reach: nobody knows what it will be when it comes back. */
+  /** Returns the newest log format that a server supports, or null if it is unreachable and may return downgraded. */
   logFormatOf(server: ServerId): number | null {
     const { formation } = this.#options;
     const isHere = server === formation.record.serverId || this.reaches(server);
     return isHere ? formation.logFormatOf(server) : null;
   }
 
-  /** Drops the bytes when there is no connection: Raft repeats what matters. */
+  /** Drops the frame if there is no connection. Raft retransmits what it needs. */
   send(peer: ServerId, lane: Lane, frame: PackedFrame): void {
     const member = this.#options.formation.member(peer);
     if (member !== null) this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
-  /** The lane over which a member is asked what only the leader does; null when it is no member. */
+  /** Returns the lane for forwarding requests to a member, or null if there is no such member. */
   forwardLane(name: string): ForwardLane | null {
     return this.#links.get(name)?.forward ?? null;
   }
 
-  /** Takes no part in Raft any more: others see that at once. What is left is a lane to say why. */
+  /**
+   * Closes the Raft lanes, which the other members notice at once. The snapshot lane stays open to report the reason.
+   */
   leave(): void {
     this.#closed = true;
     for (const { forward, lanes } of this.#links.values()) {
@@ -244,7 +243,9 @@ export class PeerTransport {
     return { ...this.#options.formation.identity(), floors: this.#floors.all() };
   }
 
-  /** An older copy ends here, before a vote of it reaches a member that remembers more (R27). */
+  /**
+   * Fails the node if its data directory is an outdated copy, before it can send a vote to the peer that knows (R27).
+   */
   #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
@@ -302,7 +303,6 @@ export class PeerTransport {
     else onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
-  /** What all lanes to a member have in common. */
   #dialling(member: MemberRecord): Dialling {
     const { options, formation, logger, onRemoved } = this.#options;
     return {
@@ -330,7 +330,7 @@ export class PeerTransport {
         logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
         if (lane === "control") this.#tellIfMoved(member.name, address);
         forward()?.found(address, version);
-        // The floor in the hello may be older than the one that the others were told since.
+        // The watermark may have risen since the hello was sent, so it is sent again.
         this.#toldFloor = null;
       },
       onDown: () => {

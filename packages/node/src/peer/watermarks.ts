@@ -2,7 +2,7 @@ import type { LogFloor, PeerIdentity } from "@raftkv/protocol";
 import type { RaftStatus } from "raft-ts";
 import { readWatermarks, saveWatermarks } from "../data-dir/watermarks-file.js";
 
-/** Watermarks that have risen are written down so often, and when a member goes away or this node stops. */
+/** The interval for saving raised watermarks. They are also saved when a member disconnects or this node stops. */
 const SAVE_MS = 30_000;
 
 export type CoreStatus = Pick<
@@ -17,20 +17,20 @@ export interface WatermarksOptions {
   readonly dataDir: string;
   readonly serverId: string;
   readonly isMember: (serverId: string) => boolean;
-  /** Null until the group is open. */
+  /** Returns null until the group is open. */
   readonly status: () => CoreStatus | null;
-  /** What the log held when it was opened. */
+  /** The state of the log when it was opened. */
   readonly recovered: { readonly currentTerm: number; readonly lastIndex: number };
   readonly onNotSaved: (error: Error) => void;
 }
 
 /**
- * Notices a data directory that was put back (R27). A server's floor is a term that it has synced, and an index up to which its log is both
- * synced and committed. No crash, truncation or snapshot takes an honest server below either. The last entry would not do: a later leader may
- * replace an uncommitted suffix with a shorter one, even of an older term.
+ * Detects a data directory that was replaced by an older copy (R27). A server's watermark is its last synced term, and
+ * the index up to which its log is both synced and committed. No crash, truncation or snapshot can lower either. The
+ * last log index would not work, because a later leader may replace an uncommitted suffix with a shorter one.
  *
- * Members tell each other their floors, and tell them back in every handshake. Each server holds what it is told against what it has now,
- * so no delay of a message can accuse it.
+ * Members send each other their watermarks and echo them back in every handshake. Each server compares the echo with
+ * its own current state, so a delayed message cannot cause a false alarm.
  */
 export class Watermarks {
   readonly #options: WatermarksOptions;
@@ -46,23 +46,23 @@ export class Watermarks {
     this.#own = { serverId: options.serverId, term: 0, index: 0 };
   }
 
-  /** This server's floor. It is the same object until it rises. */
+  /** Returns this server's watermark. The same object is returned until the watermark rises. */
   own(): LogFloor {
     const status = this.#options.status();
     if (status === null) return this.#own;
     const { base, commitIndex, durableIndex, durableTerm } = status;
-    // Until a snapshot's base is synced, `durableIndex` still counts the entries that it replaces, and those may not be the committed ones.
+    // Until a snapshot's base is synced, `durableIndex` refers to the replaced entries, which may be uncommitted.
     const index = durableIndex > base.index ? Math.min(durableIndex, commitIndex) : 0;
     this.#own = raised(this.#own, durableTerm, index);
     return this.#own;
   }
 
-  /** What a handshake tells. */
+  /** Returns the watermarks to send in a handshake. */
   all(): LogFloor[] {
     return [this.own(), ...this.#ofMembers()];
   }
 
-  /** A server has said this of itself. */
+  /** Records the watermark that a server reported for itself. */
   heard({ index, serverId, term }: LogFloor): void {
     const before = this.#others.get(serverId) ?? { serverId, term: 0, index: 0 };
     const floor = raised(before, term, index);
@@ -71,7 +71,7 @@ export class Watermarks {
     this.#isChanged = true;
   }
 
-  /** Takes what a member says in a handshake. Returns the evidence if this server has less than the member remembers; otherwise null. */
+  /** Handles the watermarks in a handshake. Returns the evidence if this server has lost state, otherwise null. */
   meet({
     floors = [],
     name,
@@ -95,7 +95,7 @@ export class Watermarks {
     void this.save();
   }
 
-  /** Never rejects. A leader adds what the others have acknowledged, which is newer than what they have told. */
+  /** Never rejects. A leader also saves its followers' acknowledgements, which are newer than their own reports. */
   save(): Promise<void> {
     const { dataDir, onNotSaved, serverId: own, status } = this.#options;
     const { commitIndex = 0, progress = [] } = status() ?? {};

@@ -3,30 +3,32 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 
-/** A notice waits so long for an append to take its place where appends come as often as that … */
+/** How long a notice is delayed when appends are sent at least this often. */
 const OFTEN_MS = 10;
-/** … and so long where they do not. */
+/** How long a notice is delayed when appends are less frequent. */
 const SELDOM_MS = 1;
 
 /**
- * Holds back what tells a follower how far the log is committed, for an append that tells the same: under load each follower is
- * spared a frame and a turn for each batch, and applies two small batches as one. Nobody waits for it but readers at
- * followers: a linearizable one lets the notice out at once, watches and serializable ones see a write so much later.
+ * Delays commit notices, because the next append usually carries the same commit index. Under load this saves each
+ * follower one frame and one event-loop turn per batch, and lets it apply two small batches together.
+ *
+ * Only readers on followers are affected. A linearizable read flushes the notice immediately, while watches and
+ * serializable reads see a write slightly later.
  */
 export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
   readonly #held = new Map<ServerId, CommitNotice>();
   #isTimed = false;
-  /** When entries were sent last, and how long behind those before. */
+  /** The time of the last append with entries, and the interval between it and the previous one. */
   #sentAtMs = 0;
   #intervalMs = Infinity;
 
-  /** @param emit sends what was held for long enough. */
+  /** @param emit sends the notices whose delay has expired. */
   constructor(emit: (notices: readonly Message[]) => void) {
     this.#emit = emit;
   }
 
-  /** What is to leave now of messages that are to leave, in their order. */
+  /** Holds back the commit notices among `messages`, and returns the messages to send now, in order. */
   sift(messages: readonly Message[]): readonly Message[] {
     if (this.#held.size === 0 && !messages.some(isNotice)) {
       for (const message of messages) this.#sent(message);
@@ -40,7 +42,7 @@ export class CommitNotices {
       }
       const held = this.#held.get(message.to);
       if (held !== undefined) {
-        // The follower that is told how far to read cannot answer before it has applied that.
+        // The follower cannot serve its read until it has applied the read index, so it needs the notice now.
         if (message.kind === "readIndexResponse") leaving.push(held);
         if (message.kind === "readIndexResponse" || replaces(message, held)) this.#held.delete(message.to);
       }
@@ -57,7 +59,7 @@ export class CommitNotices {
   #sent(message: Message): void {
     if (message.kind !== "appendRequest" || message.entries.from === message.entries.to) return;
     const nowMs = performance.now();
-    // The same entries go to each follower.
+    // The same entries are sent to every follower, and those appends count as one.
     if (nowMs - this.#sentAtMs < SELDOM_MS / 2) return;
     this.#intervalMs = nowMs - this.#sentAtMs;
     this.#sentAtMs = nowMs;
@@ -75,7 +77,7 @@ function isNotice({ kind }: Message): boolean {
   return kind === "commitNotice";
 }
 
-/** An append of a later term says more too: its sender's commit index never falls. */
+/** An append from a later term also replaces the notice, because the sender's commit index never decreases. */
 function replaces(message: Message, held: CommitNotice): boolean {
   return (
     message.kind === "appendRequest" && message.term >= held.term && message.commitIndex >= held.commitIndex

@@ -2,34 +2,34 @@ import type { WirePeerMessage } from "@raftkv/protocol";
 import type { LogIndex, ServerId } from "raft-ts";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 
-/** How often is looked after what is held. */
+/** The interval at which held appends are checked. */
 const LOOK_MS = 5;
-/** Of timers. */
+/** The resolution of timers. */
 const EXACT_TO_MS = 1;
-/** More bytes for one member do not wait. */
+/** The most bytes that are held for one member. */
 const HELD_BYTES_MAX = 256 * 1024;
 const NOTHING: readonly WirePeerMessage[] = [];
 
 interface Held {
   readonly sinceMs: number;
-  /** Of the last entry of the first of them: no commit waits for that once it is committed. */
+  /** The last index of the first batch held. Once it is committed, no commit depends on that batch. */
   readonly firstIndex: LogIndex;
   readonly wire: WirePeerMessage[];
   bytes: number;
 }
 
 export interface HeldAppendsOptions {
-  /** 0: nothing is held. */
+  /** The longest time an append is held. 0 disables holding. */
   readonly maxMs: number;
   readonly commitIndex: () => LogIndex;
-  /** To be followed by `take`: what is held for the member is to leave. */
+  /** Called when the appends held for `peer` are due. The callback must `take` and send them. */
   readonly release: (peer: ServerId) => void;
 }
 
 /**
- * Appends for members that no commit waits for (`QuickFollowers`): several of them leave as one frame, which such a member takes in with one sync, one
- * acknowledgement and one wake-up. To the core it looks like a somewhat longer way. Where a commit does wait, since whoever is needed has not answered for a
- * while, they leave at the next look.
+ * Delays appends to followers that are not needed for a quorum (see `QuickFollowers`). Several appends are then sent in
+ * one frame, which costs the follower one sync, one acknowledgement and one wake-up. The Raft core only sees higher
+ * latency. If the commit stalls because a needed follower is slow, the appends are released at the next check.
  */
 export class HeldAppends {
   readonly #options: HeldAppendsOptions;
@@ -44,7 +44,9 @@ export class HeldAppends {
     return this.#held.has(peer);
   }
 
-  /** False: no more is held for `peer`, and these are to leave behind what was. `lastIndex` is that of their last entry. */
+  /**
+   * Holds appends whose entries end at `lastIndex`. Returns false if the caller must send them, after any held ones.
+   */
   hold(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
     if (this.#options.maxMs === 0) return false;
     let held = this.#held.get(peer);
@@ -59,7 +61,7 @@ export class HeldAppends {
     return true;
   }
 
-  /** What was held for `peer`, and is no more: the caller sends it. */
+  /** Removes and returns the appends held for `peer`. The caller must send them. */
   take(peer: ServerId): readonly WirePeerMessage[] {
     const held = this.#held.get(peer);
     if (held === undefined) return NOTHING;

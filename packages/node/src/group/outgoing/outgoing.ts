@@ -6,50 +6,50 @@ import { CommitNotices } from "./commit-notices.js";
 import { HeldAppends } from "./held-appends.js";
 import { QuickFollowers } from "./quick-followers.js";
 
-/** No frame for a peer holds more entries than this, unless a single entry is larger. */
+/** The most entry bytes in one frame to a peer, unless a single entry is larger. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
 
 export interface OutgoingOptions {
   readonly group: GroupId;
   readonly log: LogWriter;
-  /** The log keeps the recent entries in memory; a witness's does not. */
+  /** Whether the log caches recent entries in memory. A witness's log does not. */
   readonly cached: boolean;
   readonly self: ServerId;
   readonly raft: Pick<Raft, "commitIndex" | "configuration">;
-  /** How long entries wait at most on their way to a member that no commit waits for; 0: they do not. */
+  /** The longest delay for entries sent to a follower that is not needed for a quorum. 0 disables the delay. */
   readonly spareWaitMs: number;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;
-  /** A read of the log failed: the end of this server (R17). */
+  /** Called when reading the log fails, which is fatal (R17). */
   readonly onFailed: (error: unknown) => void;
-  /** By which it is told how often entries come; `performance.now` unless given. */
+  /** The clock that measures how often entries are appended. Defaults to `performance.now`. */
   readonly nowMs?: () => number;
 }
 
-/** Messages to one peer on one lane, on their way to become a frame. */
+/** Messages for one peer and one lane that will be sent as one frame. */
 interface Batch {
   readonly peer: ServerId;
   readonly lane: Lane;
   wire: WirePeerMessage[];
   bytes: number;
-  /** Of the entries in it. */
+  /** The index of the last entry in the batch. */
   lastIndex: LogIndex;
-  /** All of it may wait, if something does. */
+  /** Whether every message in the batch may be delayed. */
   isPatient: boolean;
 }
 
-/** Turns the core's messages into frames: bodies put in, one frame a peer and lane, heartbeats apart (C5). */
+/** Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5). */
 export class Outgoing {
   readonly #options: OutgoingOptions;
   readonly #quick: QuickFollowers;
   readonly #held: HeldAppends;
   readonly #notices = new CommitNotices((notices) => this.#send(notices));
-  /** Appends to each peer that wait for the disk; one after the other is read, since a whole window at once would hold up everything else (C5). */
+  /** Per-peer queues of appends that need a disk read. Reading a whole window at once would block other work (C5). */
   readonly #fromDisk = new Map<ServerId, { waiting: number; last: Promise<void> }>();
-  /** Over all of them. */
+  /** The total number of appends in `#fromDisk`. */
   #waiting = 0;
-  /** Of the last append that waits. */
+  /** The term of the most recently queued append. */
   #term = 0;
-  /** The bytes of the last range: the next follower usually wants the same. */
+  /** The most recently joined range of entries. The next follower usually needs the same range. */
   #last: { readonly first: Frame; readonly count: number; readonly bytes: Buffer } | null = null;
 
   constructor(options: OutgoingOptions) {
@@ -63,20 +63,20 @@ export class Outgoing {
     });
   }
 
-  /** What the others say shows who is quick, and who reads. */
+  /** Learns from an incoming message which followers are fast and which serve linearizable reads. */
   received(message: Message): void {
     if (message.kind === "readIndexRequest") this.#quick.reads(message.from);
     if (message.kind === "appendResponse" && message.success)
       this.#quick.acked(message.from, message.matchIndex, message.term);
   }
 
-  /** In this order, but for notices of what is committed, which may come a moment later or not at all. */
+  /** Sends the messages in order, except that commit notices may be delayed or dropped. */
   send(messages: readonly Message[]): void {
     const leaving = this.#waiting === 0 ? messages : messages.filter((message) => !this.#isVain(message));
     this.#send(this.#notices.sift(leaving));
   }
 
-  /** An append without entries would overtake those before it. Here it is not yet taken for what tells the follower what is committed. */
+  /** An empty append would overtake queued ones. It is dropped here, before it can replace a held commit notice. */
   #isVain(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
     return this.#waitingFor(message.to) > 0;
@@ -102,7 +102,7 @@ export class Outgoing {
         batches.set(key, batch);
       }
       const bytes = ready.kind === "appendRequest" ? ready.entries.length : 0;
-      // Closed before it would grow too large: a frame holds several small messages, or a single large one.
+      // The frame is sent before it grows too large, so it holds several small messages or one large one.
       if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
         this.#emit(peer, lane, batch.wire);
         batch.wire = [];
@@ -119,13 +119,13 @@ export class Outgoing {
 
   #leave({ peer, lane, wire, bytes, lastIndex, isPatient }: Batch): void {
     if (lane === "bulk" && isPatient && this.#held.hold(peer, wire, bytes, lastIndex)) return;
-    // Heartbeats go by; what else a member is told may need the entries that it has not got yet.
+    // A control message other than a heartbeat may depend on the held entries, so they are sent first.
     if (lane === "control" && !isPatient) this.#release(peer);
     this.#emit(peer, lane, wire);
   }
 
   #emit(peer: ServerId, lane: Lane, wire: readonly WirePeerMessage[]): void {
-    // An append that came before those that were held would be refused.
+    // The follower would reject an append that overtook the held ones.
     if (lane === "bulk") this.#release(peer);
     this.#options.send(peer, lane, encodePeerFrame(this.#options.group, wire));
   }
@@ -136,8 +136,9 @@ export class Outgoing {
   }
 
   /**
-   * Null when the bodies must come from the disk: the message then leaves when they are there, and so do those behind it. One that went before
-   * them would be refused, and everything sent again (R12, R13).
+   * Returns the append with its entry bodies, or null if they must be read from disk. In that case this append and all
+   * later ones to the same peer are queued, because the follower would reject an append that arrived out of order (R12,
+   * R13).
    */
   #withBodies(message: AppendRequest): PeerMessage | null {
     const { from, to } = message.entries;
@@ -157,7 +158,7 @@ export class Outgoing {
     queue.waiting += 1;
     this.#waiting += 1;
     queue.last = queue.last
-      // One of an earlier term is of no use.
+      // An append from an earlier term is obsolete.
       .then(() => (message.term === this.#term ? this.#sendFromDisk(message) : undefined))
       .catch((error: unknown) => {
         if (!isOutdated(error)) this.#options.onFailed(error);
@@ -175,7 +176,7 @@ export class Outgoing {
     for (let next = from; next < to; next = logIndex((frames.at(-1)?.index ?? next) + 1)) {
       frames.push(...(await log.read(group, { from: next, to }, { maxBytes: FRAME_BYTES_TARGET })));
     }
-    // While the disk was read another leader may have replaced them: then the message is of a past that is gone.
+    // Another leader may have replaced the entries during the read, which makes the message obsolete.
     let at = 0;
     for (const run of runs) {
       for (let index = run.from; index < run.to; index = logIndex(index + 1)) {
@@ -186,7 +187,7 @@ export class Outgoing {
     this.#emit(message.to, "bulk", [peerMessageToWire({ ...message, entries: this.#join(frames) })]);
   }
 
-  /** Frames that were encoded together lie together, and need no copy. */
+  /** Concatenates the frames. Frames that were encoded together are adjacent in memory and need no copy. */
   #join(frames: readonly Frame[]): Buffer {
     const first = frames[0];
     invariant(first !== undefined, "a range that is not empty has frames");
@@ -201,8 +202,8 @@ export class Outgoing {
 const NO_ENTRIES = Buffer.alloc(0);
 
 /**
- * Whether the entries were replaced or compacted, or the log was closed, while the disk was read: nothing is wrong with
- * the log then (R17), the message is one of a past that is gone.
+ * Whether a read failed because the entries were replaced or compacted, or the log was closed. Such an error means that
+ * the message is obsolete, not that the log is damaged (R17).
  */
 function isOutdated(error: unknown): boolean {
   return (
@@ -221,7 +222,7 @@ function adjacent(frames: readonly Frame[]): Buffer | null {
   return first.source.subarray(first.start, end);
 }
 
-/** Says nothing that a member must know at once. */
+/** Whether the message may be delayed, or sent while earlier appends are still held. */
 function isPatient({ kind }: PeerMessage): boolean {
   return kind === "appendRequest" || kind === "commitNotice" || kind === "heartbeatRequest";
 }

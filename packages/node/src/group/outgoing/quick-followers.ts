@@ -2,22 +2,23 @@ import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } 
 import { performance } from "@raftkv/protocol/timers";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
-/** Where entries come less often, there is nothing for them to wait for. */
+/** If appends are further apart than this, delaying one would not merge it with the next. */
 const OFTEN_MS = 10;
-/** Who has asked for a linearizable read so lately may ask again, and waits for the entries then. */
+/** A follower that served a linearizable read within this time gets entries at once, since it may read again. */
 const READERS_MS = 1_000;
 
 export interface QuickFollowersOptions {
   readonly self: ServerId;
-  /** See `Raft.configuration`. */
   readonly configuration: () => Configuration;
 }
 
 /**
- * Which followers a leader needs for a majority: as few as make one with itself, those that are ahead of the others. The rest are spare: what
- * they are told a little later holds no commit up. Who falls behind, since its disk or its processor stalls, changes places with whoever is ahead of it.
- * A witness is never needed (R24): entries that no other member with data has would have to go through it. While the configuration is joint everybody is
- * needed (§4.3), and so is who reads.
+ * Tracks the fastest followers, just enough of them to form a majority with the leader. The other followers are spare,
+ * and delaying their appends does not delay a commit. A quick follower that falls behind is replaced by one that is
+ * ahead of it.
+ *
+ * A witness is never chosen, because it might then have to relay entries that no other data member has (R24). No
+ * follower is spare during joint consensus (§4.3), and a follower that serves linearizable reads never is.
  */
 export class QuickFollowers {
   readonly #options: QuickFollowersOptions;
@@ -36,11 +37,11 @@ export class QuickFollowers {
     this.#nowMs = nowMs;
   }
 
-  /** `follower` has everything up to `matchIndex` on its disk, as it said in `term`. */
+  /** Records that `follower` acknowledged the log up to `matchIndex` in `term`. */
   acked(follower: ServerId, matchIndex: LogIndex, term: Term): void {
     this.#look();
     if (term !== this.#term) {
-      // What it had in another term may be gone.
+      // Entries that were acknowledged in another term may have been truncated since.
       this.#term = term;
       this.#matched.clear();
       this.#quick = [];
@@ -56,12 +57,12 @@ export class QuickFollowers {
     if (this.#of(last) < matchIndex) this.#quick[last] = follower;
   }
 
-  /** It has asked how far it must read. */
+  /** Records that `follower` has requested a read index. */
   reads(follower: ServerId): void {
     this.#readAtMs.set(follower, this.#nowMs());
   }
 
-  /** To whom the appends among `messages` may go later: the very same entries go to all who are needed. */
+  /** Returns the followers whose appends may be delayed because every quick follower is being sent the same entries. */
   spareAmong(messages: readonly Message[]): ReadonlySet<ServerId> {
     this.#look();
     if (this.#quick.length < this.#needed) return NOBODY;
@@ -75,7 +76,7 @@ export class QuickFollowers {
     const same = new Set<ServerId>();
     for (const { entries, to } of appends)
       if (entries.from === first.entries.from && entries.to === first.entries.to) same.add(to);
-    // One of them has more to catch up with than this.
+    // If a quick follower is being sent different entries, it is still catching up.
     if (!this.#quick.every((quick) => same.delete(quick))) return NOBODY;
     for (const [reader, atMs] of this.#readAtMs) if (nowMs - atMs < READERS_MS) same.delete(reader);
     return same;
@@ -95,7 +96,7 @@ export class QuickFollowers {
     const majority = Math.floor(voters.length / 2) + 1;
     const followers = voters.filter((voter) => voter !== self && !witnesses.includes(voter));
     this.#needed = voters.includes(self) ? majority - 1 : majority;
-    // Nobody could take the place of one that falls behind; and one that is alone needs nobody.
+    // No follower is spare in a joint configuration, when all are needed, or when the leader alone is a majority.
     if (outgoing.length > 0 || followers.length <= this.#needed || this.#needed === 0)
       this.#needed = Infinity;
     this.#candidates = followers;

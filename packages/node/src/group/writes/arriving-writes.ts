@@ -3,24 +3,26 @@ import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "../../base/refusals.js";
 
-/** A disk that takes longer than this for a batch holds nobody up: the followers' disks may be enough (thesis §10.2.1). */
+/** The longest wait for the leader's own disk. The followers' disks may be enough to commit (thesis §10.2.1). */
 const HOLD_MS_MAX = 3;
-/** Fewer writes in a batch leave the processors idle, so batches that overlap serve them better. */
+/** A batch with this many forwarded writes is a "crowd". Smaller batches leave the CPUs idle and should overlap. */
 const CROWD_WRITES = 8;
-/** The log takes 512 MiB at one time, and one write may have most of that. */
+/** The log accepts at most 512 MiB at a time, and a single write may take most of that. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
-/** Timers are no more exact than this. */
+/** The resolution of timers. */
 const EXACT_TO_MS = 1;
 const TOO_LATE = overloaded("its deadline passed while it waited for others: nothing was done");
 
 /**
- * Writes that are not proposed yet: those of this turn, those that came while this server's own disk was busy, and those that
- * others are about to follow (see `Linger`). The log would not begin to write them sooner while it is busy, and together they
- * are one message to each follower, one sync there, one acknowledgement and one commit.
- * The linger is not fixed: a client that is alone and has one write under way does not wait, unless its answer came from the followers' disks before this one's was done.
+ * Batches writes before they are proposed. A batch holds the writes of the current event-loop turn, those that arrived
+ * while the local disk was busy, and those that wait for more to arrive (see `Linger`). A busy log would not write them
+ * any sooner, and one batch needs only one message, sync and acknowledgement per follower.
+ *
+ * A single client with one write in flight never waits, unless the followers committed its previous write before the
+ * local disk finished syncing it.
  */
 export class ArrivingWrites {
-  /** Asks for a turn, in which `take` is asked again. */
+  /** Schedules a turn, in which `take` is called again. */
   readonly #wake: () => void;
   readonly #nowMs: () => number;
   readonly #linger: Linger;
@@ -28,17 +30,17 @@ export class ArrivingWrites {
   #timer: Timer | null = null;
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
-  /** Writes with entries that are on their way to the disk. */
+  /** The number of log writes with entries that have not been synced yet. */
   #unsynced = 0;
-  /** The time since which the busy disk holds writes back; null while it holds none. */
+  /** When writes started waiting for the busy disk, or null if none are waiting for it. */
   #heldSinceMs: number | null = null;
-  /** The session of the writes that left last, if they all were batches of a pipeline; 0 otherwise. */
+  /** The session of the last batch if all its writes belonged to one pipeline, otherwise 0. */
   #pipelineSession = 0;
-  /** So many of the writes that came since the last batch were passed on by members. */
+  /** The number of writes since the last batch that were forwarded by other members. */
   #passedOn = 0;
-  /** The batch that left last had a crowd of such writes. */
+  /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
   #hasCrowdLeft = false;
-  /** The time since which writes wait for that crowd's answers; null while none do. */
+  /** When writes started waiting for that batch to be answered, or null if none are waiting for it. */
   #behindSinceMs: number | null = null;
 
   constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
@@ -53,7 +55,7 @@ export class ArrivingWrites {
     if (proposal.isPassedOn === true) this.#passedOn += 1;
   }
 
-  /** Entries begin their way to the disk; `synced` follows. */
+  /** Notes that the log has started writing entries. A call to `synced` must follow. */
   writing(): void {
     this.#unsynced += 1;
   }
@@ -63,14 +65,15 @@ export class ArrivingWrites {
   }
 
   /**
-   * What is to be proposed in this turn; null for nothing. To be asked in every turn. `unanswered` are the writes that were taken before and not
-   * answered yet. What nobody waits for any more is refused: nothing of it was begun (C1).
+   * Returns the writes to propose in this turn, or null if there are none. It must be called in every turn.
+   * `unanswered` is the number of writes taken earlier that have not been answered yet. Writes whose deadline has
+   * passed are rejected and have no effect (C1).
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    // A pipeline that is alone does not linger: its client has gathered all that it had, and nobody else is expected.
+    // A lone pipeline does not linger, because its client has already batched its writes and no others are expected.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
-    // The node's own clients write to the leader, and do not wait for a crowd.
+    // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
     const isCrowd = this.#hasCrowdLeft && this.#passedOn === this.#waiting.length;
     const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs, isCrowd);
     if (this.#waiting.length === 0) return null;
@@ -95,18 +98,18 @@ export class ArrivingWrites {
     return proposals.length === 0 ? null : this.#first(proposals);
   }
 
-  /** As many as the log takes at one time; the others wait for the next turn. */
+  /** Returns as many proposals as the log accepts at a time, and keeps the rest for the next turn. */
   #first(proposals: readonly LogProposal[]): readonly LogProposal[] {
     let bytes = 0;
     const end = proposals.findIndex((proposal, i) => (bytes += proposal.bytes) > TURN_BYTES_MAX && i > 0);
     if (end === -1) return proposals;
-    // Those that were refused may have let others in meanwhile.
+    // Rejecting expired writes frees budget, which may have admitted new writes in the meantime.
     this.#waiting = [...proposals.slice(end), ...this.#waiting];
     this.#wake();
     return proposals.slice(0, end);
   }
 
-  /** The node stops: nothing of these was begun (C4). */
+  /** Rejects the waiting writes when the node stops. None of them has taken effect (C4). */
   abandon(): void {
     this.#stopTimer();
     const proposals = this.#waiting;
@@ -131,15 +134,15 @@ export class ArrivingWrites {
   }
 
   /**
-   * Clients that spread their writes over the members come back in many small groups, each of which would be a batch. So the next ones wait
-   * for the answers of a crowd that is under way, as they do for a busy disk. Returns for how long they still may.
+   * Returns how much longer writes may wait for the previous crowd to be answered. Forwarded writes arrive in many
+   * small groups, and without this wait each group would become a batch of its own.
    */
   #behindCrowdMs(nowMs: number): number {
     this.#behindSinceMs ??= nowMs;
     return this.#behindSinceMs + this.#behindMsMax - nowMs;
   }
 
-  /** For how long this server's own disk still holds them up. */
+  /** Returns how much longer writes should wait for the local disk. */
   #holdMs(nowMs: number): number {
     if (this.#unsynced === 0) return 0;
     this.#heldSinceMs ??= nowMs;
@@ -147,7 +150,7 @@ export class ArrivingWrites {
   }
 }
 
-/** Gives the one session in which each of these writes names a predecessor, or 0 if there is no such session. */
+/** Returns the writes' session if they all share one and each names a predecessor, otherwise 0. */
 function pipelineSessionOf(writes: readonly LogProposal[]): number {
   const session = writes[0]?.envelope.session ?? 0;
   for (const { envelope } of writes) if (envelope.predecessor === 0 || envelope.session !== session) return 0;

@@ -7,31 +7,31 @@ import type { DurationHistogram } from "../../base/duration-histogram.js";
 import type { LogProposal } from "./log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 
-/** Where the answer of a write goes. */
+/** Receives the outcome of a write. */
 export interface WriteOrigin {
   applied(requestId: number, result: CommandResult): void;
   refused(requestId: number, refusal: RequestRefusal): void;
 }
 
 export interface ClientProposalOptions {
-  /** As an entry: header and command. */
+  /** The size of the log entry, including its header. */
   readonly bytes: number;
   readonly command: Command;
-  /** The session that the write belongs to, and its number there; `NO_SESSION` for none. */
+  /** The write's session and sequence number, or `NO_SESSION`. */
   readonly envelope: Envelope;
   readonly requestId: number;
   readonly origin: WriteOrigin;
-  /** Monotonic milliseconds after which nobody waits for the answer any more. */
+  /** The client's deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
   readonly budget: { give(proposal: ClientProposal): void };
-  /** When it came, on the monotonic clock, and what is told how long it took. */
+  /** The arrival time in monotonic milliseconds. The write's latency is recorded in `took`. */
   readonly beganMs: number;
   readonly took: DurationHistogram;
 }
 
 /**
- * A client's write, from its admission to its answer. One object for its whole life, of one shape. Its permit is given
- * back before the client is told (C2, C3).
+ * A client's write from admission to reply, kept in one object whose shape never changes. Its permit is returned to the
+ * budget before the client is answered (C2, C3).
  */
 export class ClientProposal implements LogProposal, Permitted {
   bytes: number;

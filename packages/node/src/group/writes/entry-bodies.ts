@@ -22,19 +22,18 @@ import type {
 import { encodeInto } from "@raftkv/fsm";
 import type { LogProposal } from "./log-proposal.js";
 
-/** Entries that cannot follow each other as a peer sent them. The connection is cut (C6). */
+/** A peer sent entries that do not form a valid sequence. The connection is closed (C6). */
 export class BadEntriesError extends Error {
   override readonly name = "BadEntriesError";
   readonly code = "BAD_ENTRIES";
 }
 
 /**
- * The bodies that belong to the shapes in the core, from the moment when they arrive (proposed or received) until the
- * log has taken them.
+ * Holds the bodies of proposed or received entries until the log takes them. The Raft core sees only their metadata.
  */
 export class EntryBodies {
   readonly #group: GroupId;
-  /** In order of arrival; each ascending and without gaps. */
+  /** Batches in order of arrival. Within a batch, the indexes are consecutive. */
   #staged: Frame[][] = [];
 
   constructor(group: GroupId) {
@@ -42,8 +41,8 @@ export class EntryBodies {
   }
 
   /**
-   * Encodes what was appended, all into one slab: so the log writes it, and the peers get it, as one piece (W2).
-   * From here on these bytes are never encoded again. Commands carry `stampMs`, the leader's log time (F5).
+   * Encodes the appended entries into one buffer, which is written to the log and sent to peers without being encoded
+   * again (W2). Commands are stamped with `stampMs`, the leader's log time (F5).
    */
   encode(appended: AppendedProposals<LogProposal>, stampMs: number): void {
     const { firstIndex, term, proposals, kind, configuration } = appended;
@@ -69,8 +68,8 @@ export class EntryBodies {
   }
 
   /**
-   * Takes in the frames of an append that came over the wire, and verifies every checksum (W2).
-   * @throws {FrameError | BadEntriesError} what was sent is not what it claims to be.
+   * Stages the frames of an append from a peer, after verifying every checksum (W2).
+   * @throws {FrameError | BadEntriesError} if the frames are corrupt or out of sequence.
    */
   receive(from: LogIndex, bytes: Buffer): EntryShapes {
     if (bytes.length === 0) return { from, to: from, runs: [], sizes: [], configurations: [] };
@@ -80,7 +79,7 @@ export class EntryBodies {
     return shapes;
   }
 
-  /** The frames that a write names, by index and term: the last of that name is the one that the core took. */
+  /** Returns the frames for `runs`. If an index and term was staged twice, the core accepted the later copy. */
   collect(runs: readonly TermRun[]): Frame[] {
     const only = this.#staged.length === 1 ? this.#staged[0] : undefined;
     const run = runs[0];
@@ -97,18 +96,18 @@ export class EntryBodies {
     return frames;
   }
 
-  /** The log has taken what it needs; the rest was refused by the core. */
+  /** Drops all staged frames. The log has taken those it needs, and the core rejected the rest. */
   clear(): void {
     this.#staged = [];
   }
 
-  /** Several appends that came in one turn are written together, thousands of entries at times: taken by the piece. */
+  /** Copies range by range, because the appends of one turn can add up to thousands of entries. */
   #addRun(frames: Frame[], { term, from, to }: TermRun): void {
     for (let index = from; index < to;) {
       const at = this.#stagedWith(index, term);
       const staged = this.#staged[at] ?? [];
       const first = firstIndexOf(staged);
-      // Up to where one begins that came later.
+      // The range ends where a batch that arrived later begins.
       let until = to;
       for (let later = at + 1; later < this.#staged.length; later += 1) {
         const begin = firstIndexOf(this.#staged[later] ?? []);
@@ -122,7 +121,7 @@ export class EntryBodies {
     }
   }
 
-  /** Where the last one stands that came with this index and term. */
+  /** Returns the position in `#staged` of the last batch that contains this index and term. */
   #stagedWith(index: LogIndex, term: number): number {
     for (let at = this.#staged.length - 1; at >= 0; at -= 1) {
       const staged = this.#staged[at] ?? [];
@@ -132,19 +131,18 @@ export class EntryBodies {
   }
 }
 
-/** They ascend without gaps, so it tells where each of them stands. */
 function firstIndexOf(frames: readonly Frame[]): LogIndex {
   return frames[0]?.index ?? logIndex(0);
 }
 
-/** The bytes that an entry takes for a command of `commandBytes`. */
+/** Returns the size of the log entry for a command of `commandBytes` bytes. */
 export function entryBytes(commandBytes: number): number {
   return frameSize(commandBytes);
 }
 
 /**
- * What the core needs to know of frames that follow each other.
- * @throws {BadEntriesError} they are of another group, or do not ascend without gaps from `from`.
+ * Returns the metadata that the Raft core needs about consecutive frames.
+ * @throws {BadEntriesError} if a frame belongs to another group, or the indexes are not consecutive from `from`.
  */
 export function shapesOf(frames: readonly Frame[], from: LogIndex, group: GroupId): EntryShapes {
   const runs: { term: Frame["term"]; from: LogIndex; to: LogIndex }[] = [];
@@ -175,7 +173,7 @@ export function shapesOf(frames: readonly Frame[], from: LogIndex, group: GroupI
   return { from, to: index, runs, sizes, configurations };
 }
 
-/** @throws {TypeError} its checksum matched, so a newer version wrote it. */
+/** @throws {TypeError} if the body cannot be decoded. Since its checksum matched, a newer version wrote it. */
 export function configurationOf(frame: Frame): Configuration {
   return decodeConfiguration(frame.body.toString("utf8"));
 }

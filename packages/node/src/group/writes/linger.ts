@@ -1,62 +1,62 @@
-/** A batch does not wait for the last few writes, which anything may delay. */
+/** A batch is complete with this fraction of the expected writes, since a few are always late. */
 const NEARLY_ALL = 0.9;
-/** Timers cannot wait for less. */
+/** The shortest delay that a timer supports. */
 const WAIT_MS_MIN = 1;
-/** A wait longer than this part of a batch's time costs more than the larger batch saves. */
+/** Waiting for more than this fraction of a batch's latency costs more than the larger batch saves. */
 const SHARE_OF_BATCH = 1 / 2;
-/** Lingering is given up when the expected writes came in less than this part of the recent waits. */
+/** Lingering is suspended when the expected writes arrived in less than this fraction of recent waits. */
 const WORTH_IT = 0.6;
 const AT_FIRST = 0.75;
 const NEWEST_COUNTS = 1 / 8;
-/** So many batches then leave without lingering, and twice as many after each further failure. */
+/** The number of batches for which lingering is suspended. It doubles after each further failure. */
 const BATCHES_WITHOUT_MIN = 64;
 const BATCHES_WITHOUT_MAX = 4_096;
 
 /**
- * Decides how long writes linger for others that are likely to follow. Clients that wait for their answers write again at
- * once: 64 that were answered together are back within a few milliseconds, and the first would otherwise leave alone. A batch
- * costs three servers some 2 ms of CPU for syncs, frames and wake-ups, whether it has one write or 64.
+ * Decides how long writes wait for others that are likely to follow. Clients usually write again as soon as they get a
+ * reply, so 64 clients that were answered together return within a few milliseconds. Without a wait, the first would be
+ * proposed alone, and a batch costs three servers about 2 ms of CPU whether it has one write or 64.
  *
- * It expects as many writes as were answered together, and waits for them half as long after the answers as a batch takes, at
- * most `maxMs`. So a lone client never waits, and nobody waits for writes that are still under way. When the expected writes
- * keep failing to come, lingering stops for a while: a fast client would otherwise be held to the pace of slower ones.
+ * The leader expects as many writes as it just answered, and waits for them for half the latency of a batch, up to
+ * `maxMs`. A single client therefore never waits. If the expected writes repeatedly fail to arrive, lingering is
+ * suspended for a while, so that slow clients do not set the pace for a fast one.
  *
- * A crowd whose writes the members pass on has a longer way back, and never comes at once. It is waited for as long as a batch takes,
- * and a wait that brings only part of it still pays.
+ * A "crowd" of writes forwarded by other members takes longer to return and arrives in parts. The leader waits a full
+ * batch latency for it, and the wait pays off even if only some of the writes arrive.
  */
 export class Linger {
   readonly #maxMs: number;
-  /** So many writes have left since the start, and so many of them were answered at the last look. */
+  /** The total number of writes proposed, and how many of them had been answered at the last check. */
   #taken = 0;
   #answered = 0;
-  /** The writes answered since `#answeredSinceMs`, less those that have left since. */
+  /** The number of writes answered since `#answeredSinceMs`, minus those proposed since. */
   #expected = 0;
   #answeredSinceMs = 0;
-  /** The latest measured time from a batch's leaving to its answers; one batch at a time is sampled. */
+  /** The latest measured time from proposing a batch to answering it. One batch is sampled at a time. */
   #tookMs = 0;
   #sample: { readonly atMs: number; readonly taken: number } | null = null;
-  /** The start of the current wait; null when no write lingers. */
+  /** The start of the current wait, or null if no write is waiting. */
   #waitsSinceMs: number | null = null;
   #isCrowd = false;
   #came = AT_FIRST;
   #without = 0;
   #withoutNext = BATCHES_WITHOUT_MIN;
 
-  /** `maxMs` bounds every wait, however long a batch takes; 0 switches lingering off. */
+  /** `maxMs` is the longest wait. 0 disables lingering. */
   constructor(maxMs: number) {
     this.#maxMs = maxMs;
   }
 
   /**
-   * Returns how long the `arrived` writes should still wait if no more come; 0 for not at all. `unanswered` counts the writes
-   * that left before. It must be called in every turn.
+   * Returns how much longer the `arrived` writes should wait for more, or 0. `unanswered` is the number of earlier
+   * writes still in flight. It must be called in every turn.
    */
   waitMs(arrived: number, unanswered: number, nowMs: number, isCrowd = false): number {
     this.#isCrowd = isCrowd;
     this.#look(unanswered, nowMs);
     if (arrived === 0 || (this.#without > 0 && !isCrowd) || arrived >= this.#expected * NEARLY_ALL) return 0;
     const limitMs = this.#limitMs();
-    // Answers that come as a wait ends do not make it longer.
+    // Replies that are sent during a wait do not extend it.
     const sinceMs = Math.min(this.#answeredSinceMs, this.#waitsSinceMs ?? nowMs);
     const leftMs = sinceMs + limitMs - nowMs;
     if (limitMs < WAIT_MS_MIN || leftMs < WAIT_MS_MIN) return 0;
@@ -64,7 +64,7 @@ export class Linger {
     return leftMs;
   }
 
-  /** A batch of so many writes leaves now. */
+  /** Records that a batch of `writes` writes is being proposed. */
   leave(writes: number, nowMs: number): void {
     if (this.#waitsSinceMs === null) this.#without = Math.max(0, this.#without - 1);
     else if (!this.#isCrowd) this.#learn(writes >= this.#expected * NEARLY_ALL);

@@ -3,16 +3,16 @@ import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import type { LogIndex, Proposal, Term } from "raft-ts";
 import type { RequestRefusal } from "../../base/refusals.js";
 
-/** A command on its way into the log. It ends by exactly one call of `applied` or `refused`. */
+/** A command to append to the log. Exactly one of `applied` and `refused` is eventually called, once. */
 export interface LogProposal extends Proposal {
   bytes: number;
   command: Command;
   readonly envelope: Envelope;
-  /** Monotonic milliseconds after which nobody waits for the answer any more. */
+  /** The client's deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
-  /** A member passed it on for a client, which may send its next write to any other member. */
+  /** Whether another member forwarded the write. Its client may send the next write to any member. */
   readonly isPassedOn?: boolean;
-  /** Of the entry, once it is appended; 0 before. */
+  /** The entry's term and index. Both are 0 until it is appended. */
   term: Term;
   index: LogIndex;
   applied(result: CommandResult): void;

@@ -2,7 +2,7 @@ import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 
-/** Disks take their time now and then: to hand over for each would be worse. Ticks, since none are counted while the process stands still. */
+/** Long enough that an occasional slow sync causes no leadership transfer. Ticks do not count a paused process. */
 const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {
@@ -10,30 +10,30 @@ export interface LogWritesOptions {
   readonly log: LogWriter;
   readonly bodies: EntryBodies;
   readonly arriving: ArrivingWrites;
-  /** The write, and every one before it, is on disk. */
+  /** Called when this write and all earlier ones are durable. */
   readonly onPersisted: (write: StorageWrite) => void;
-  /** The log failed: the end of this server (R17, W1). */
+  /** Called when the log fails, which is fatal (R17, W1). */
   readonly onFailed: (error: unknown) => void;
 }
 
-/** What the core wants on disk, on its way there (R1). */
+/** Passes the Raft core's storage writes to the log, and reports when they are durable (R1). */
 export class LogWrites {
   readonly #options: LogWritesOptions;
   #lastSeq = 0;
   #unsynced = 0;
-  /** Since the disk has finished anything. */
+  /** The ticks spent waiting since the disk last completed a write. */
   #ticks = 0;
 
   constructor(options: LogWritesOptions) {
     this.#options = options;
   }
 
-  /** The log's number of the last batch that was appended; a barrier waits for it. */
+  /** The log's sequence number for the last appended batch. Wait for it to be sure that all writes are durable. */
   get lastSeq(): number {
     return this.#lastSeq;
   }
 
-  /** The disk has finished nothing for seconds, though there is something to finish. */
+  /** Whether writes are pending and the disk has completed none for several seconds. */
   get isStalled(): boolean {
     return this.#ticks > STALLED_TICKS;
   }

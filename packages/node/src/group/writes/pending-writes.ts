@@ -5,7 +5,7 @@ import type { AppendedProposals, LogIndex, Term } from "raft-ts";
 import type { LogProposal } from "./log-proposal.js";
 import { OUTCOME_UNKNOWN } from "../../base/refusals.js";
 
-/** How often they are looked at for those that nobody waits for any more. */
+/** The interval at which pending writes are checked for expired deadlines. */
 const EXPIRY_INTERVAL_MS = 50;
 
 /** Writes that are in the log and not yet answered, by index. */
@@ -22,8 +22,8 @@ export class PendingWrites {
     for (const proposal of appended.proposals) {
       proposal.term = appended.term;
       proposal.index = index;
-      // This server led before, lost that entry, and leads again before anything was committed in its place. Another
-      // server may still hold the entry and bring it through, so nobody can say what will become of it (C1).
+      // A write is already pending here if this server lost the entry after an earlier term as leader. Another server
+      // may still hold that entry and commit it, so its outcome is unknown (C1).
       const replaced = this.#byIndex.get(index);
       replaced?.refused(OUTCOME_UNKNOWN);
       this.#byIndex.set(index, proposal);
@@ -32,8 +32,8 @@ export class PendingWrites {
   }
 
   /**
-   * The entry at `index` was applied. If it is of the term in which the write was appended it is that write; otherwise
-   * another entry stands there for good, and the write never happened.
+   * Answers the write at `index`, which was just applied. If the terms differ, another leader's entry was committed
+   * there instead, and the write had no effect.
    */
   applied(
     index: LogIndex,
@@ -47,26 +47,26 @@ export class PendingWrites {
     else lost(proposal);
   }
 
-  /** A snapshot covers everything up to `index`: whether these are in it nobody can say (C1). */
+  /** Fails the writes up to `index`, which a snapshot now covers. Their outcome is unknown (C1). */
   covered(index: LogIndex): void {
     this.#giveUp((proposal) => proposal.index <= index);
   }
 
-  /** Ends those that nobody waits for any more; nobody knows what will become of them (C1). */
+  /** Fails the writes whose deadline has passed. Their outcome is unknown (C1). */
   tick(nowMs: number): void {
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
     this.#giveUp((proposal) => proposal.expiresAtMs <= nowMs);
   }
 
-  /** The node stops: the entries may yet be committed by the others (C4). */
+  /** Fails all writes when the node stops. The other members may still commit them (C4). */
   abandon(): void {
     while (this.#byIndex.size > 0) this.#giveUp(() => true);
   }
 
   #giveUp(isOver: (proposal: LogProposal) => boolean): void {
     for (const proposal of this.#byIndex.values(isOver)) {
-      // What an earlier one gave back may have let in another, in this one's place.
+      // Failing an earlier write frees budget, which may have admitted a new write at this index.
       if (this.#byIndex.get(proposal.index) !== proposal) continue;
       this.#byIndex.delete(proposal.index);
       proposal.refused(OUTCOME_UNKNOWN);
