@@ -7,13 +7,16 @@ import type { Login } from "./login.js";
 import { quoted, shownName } from "./names.js";
 import { denialOf, isDenial } from "./refusals.js";
 
-/** Who asked, as a line shows it. */
+/** The user and client address that an audit line names. */
 export interface Actor {
   readonly user: string | null;
   readonly remote: string;
 }
 
-/** Writes who changed the users and who was refused, at the node that was asked. No line has a password, a hash or a ticket (A6). */
+/**
+ * Logs changes to users and denied requests on the node that received them. No line contains a password, a hash or a
+ * ticket (A6).
+ */
 export class Audit {
   readonly #logger: Logger;
   readonly #lines: RepeatedLines;
@@ -31,7 +34,7 @@ export class Audit {
     return { user: user === null ? null : shownName(user.name), remote: login.address };
   }
 
-  /** Passes over what is no denial. Each code has its own bound, so strangers cannot crowd out the refusals of users. */
+  /** Logs denials and failed logins. Each code has its own rate limit, so a flood of one cannot hide the others. */
   refused(login: Login, { code, message }: Pick<RequestRefusal, "code" | "message">): void {
     if (isDenial(code) || code === "LOGIN_FAILED")
       this.#lines.warn(`refused: ${code}`, { audit: code, ...this.actor(login) }, `refused: ${message}`);
@@ -41,7 +44,7 @@ export class Audit {
     if (result.kind === "refused" && isDenial(result.code)) this.refused(login, denialOf(result));
   }
 
-  /** Every change gets its line, since a bound would let one be hidden behind others. */
+  /** Changes are not rate-limited, because an attacker could then hide one change behind many others. */
   changed(actor: Actor, change: AuthChange, isKnown: boolean): void {
     const line = `${isKnown ? "changed" : "may have changed"} the users: ${described(change)}`;
     this.#logger.info({ audit: change.kind, ...actor }, line);

@@ -4,21 +4,26 @@ import type { Login } from "./login.js";
 import type { AccessLevel } from "./needs.js";
 import type { RequestRefusal } from "../base/refusals.js";
 
-/** How another protocol finds out who its clients are. */
+/** The interface through which a protocol authenticates its clients. */
 export interface Authenticator {
-  /** Whether authentication is on, as far as this member has applied the log. */
+  /** Whether authentication is enabled in the state that this member has applied. */
   readonly enabled: boolean;
-  /** The node itself, which may do everything. */
+  /** The node's own login, which has every permission. */
   readonly own: Login;
-  /** Nobody, or the common name of the socket's verified certificate. It is made once for a connection. */
+  /** Returns the connection's login: the common name of its verified certificate, or anonymous. Cached per socket. */
   ofSocket(socket: Socket): Login;
-  /** Null when the token is not valid. A token is a ticket whose time begins anew at this member with each use. `base` is the connection's login. */
+  /**
+   * Returns the login for a token, or null if the token is invalid. A token is a ticket whose lifetime on this member
+   * restarts with each use. `base` is the connection's login.
+   */
   ofToken(base: Login, token: string): Login | null | Promise<Login | null>;
-  /** Does the same for a ticket, whose time is fixed. */
+  /** Like `ofToken`, but for a ticket, whose expiry time is fixed. */
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
-  /** Whether the user of a ticket was deleted since, or has another password. */
+  /** Returns true if the login's user has since been deleted or has changed password. */
   isVoid(login: Login): boolean;
-  /** Checks a password in its turn. While authentication is off it does not fail. See `Attempt` for `legacyForm`. */
+  /**
+   * Queues a password check. A wrong password is not an error while authentication is off. See `Attempt.legacyForm`.
+   */
   login(
     base: Login,
     name: string,
@@ -26,11 +31,12 @@ export interface Authenticator {
     isWanted: () => boolean,
     legacyForm?: Uint8Array | null,
   ): Promise<LoginResult | RequestRefusal>;
-  /** Judges by this member's state, and writes the audit line. */
+  /** Authorizes the login against this member's state. Logs and returns the denial, or returns null. */
   refusalOf(login: Login, need: AccessLevel): RequestRefusal | null;
   /**
-   * Resolves with null when this member has applied all that was acknowledged before the call, or knows no leader. If that takes more
-   * than a second, it resolves with the refusal that must be given in place of any denial, since clients take a denial for final.
+   * Resolves with null once this member has applied every write acknowledged before the call, or at once if it knows no
+   * leader. After one second it resolves with a retryable refusal instead. Send that refusal in place of any denial,
+   * because clients treat a denial as final.
    */
   catchUp(): Promise<RequestRefusal | null>;
 }

@@ -22,20 +22,20 @@ import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 import { TokensInUse } from "./tokens-in-use.js";
 import { withoutKeys } from "./without-keys.js";
 
-/** A member waits this long for the latest users before it judges by those that it knows. */
+/** How long a member waits to catch up with the leader before it authorizes a request. */
 const CATCH_UP_MS = 1_000;
 
 export interface AuthorityOptions {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly clusterId: () => string;
-  /** The users as this node has applied them, also when it does not serve; null at a witness and before the store is open. */
+  /** Returns the applied users, even while the node is not serving. Null on a witness or before the store opens. */
   readonly users: () => UsersView | null;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
 }
 
-/** Finds out who a client is, for every protocol of this node. */
+/** Authenticates the clients of all protocols on this node. */
 export class Authority implements Authenticator {
   readonly audit: Audit;
   readonly own: Login = new OwnLogin();
@@ -43,11 +43,11 @@ export class Authority implements Authenticator {
   readonly #options: AuthorityOptions;
   readonly #passwords: Passwords;
   readonly #tokens: TokensInUse;
-  /** HTTP asks for each request, and the queue of passwords tells connections apart by their login. */
+  /** Caches one login per socket, because the password queue identifies a connection by its login object. */
   readonly #ofSocket = new WeakMap<Socket, Login>();
-  /** When the latest attempt to catch up that is over had begun, and whether a leader confirmed it. */
+  /** The start time of the latest completed catch-up, and whether a leader confirmed it. */
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
-  /** A node that has just started replays its log, and knows only the users of its checkpoint until it has caught up once. */
+  /** False until the first confirmed catch-up. Before that, the node may know only the users of its checkpoint. */
   #wasCurrent = false;
   #tryAtMs = 0;
 
@@ -64,7 +64,7 @@ export class Authority implements Authenticator {
     return this.users()?.enabled === true;
   }
 
-  /** Whether a leader confirmed the latest attempt to catch up. */
+  /** Whether a leader confirmed the latest catch-up. */
   get isConfirmed(): boolean {
     return this.#caughtUp.isConfirmed;
   }
@@ -75,7 +75,7 @@ export class Authority implements Authenticator {
     return login;
   }
 
-  /** What anybody may hear of a report on this node's state. A node whose store is not open cannot know that authentication is off. */
+  /** Removes keys from a report that unauthenticated clients can see, unless authentication is known to be off. */
   forAnybody(report: string): string {
     return this.users()?.enabled === false ? report : withoutKeys(report);
   }
@@ -100,12 +100,12 @@ export class Authority implements Authenticator {
     return login instanceof Promise ? login.then(remember) : remember(login);
   }
 
-  /** A welcome waits for nothing. Null also where this node would have to catch up first; the client sends a login then. */
+  /** Checks a ticket without waiting. Returns null if the node has not caught up; the client then sends a login. */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
     return this.#wasCurrent ? this.#checked(base, ticket) : null;
   }
 
-  /** Whether a ticket is of a user or a password that this node has not applied. */
+  /** Returns true if the ticket refers to a user or password change that this node has not applied yet. */
   isAhead(ticket: string): boolean {
     return claimedNumber(ticket) > (this.users()?.lastNumber ?? Infinity);
   }
@@ -121,7 +121,7 @@ export class Authority implements Authenticator {
     return login instanceof Login ? this.resultOf(login) : login;
   }
 
-  /** While authentication is off, a wrong password gives a login that is nobody's. */
+  /** While authentication is off, a wrong password yields an anonymous login instead of an error. */
   async ofPassword(
     base: Login,
     name: string,
@@ -139,18 +139,18 @@ export class Authority implements Authenticator {
     };
     const asking = { address, name: storedName(name), connection: base, isWanted };
     const fits = asking.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
-    // The copy lets go of the frame while the login waits.
+    // The password is copied so that a queued login does not keep its whole frame alive.
     const user: User | null | RequestRefusal = fits
       ? await this.#passwords.check(asking, { password: Uint8Array.from(password), legacyForm }, users)
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
-    // The line names only users that exist, since people type passwords where the name belongs.
+    // The audit line names the user only if it exists, because people sometimes type a password as the name.
     this.audit.refused(new Login(address, 0, asking.name), WRONG_PASSWORD);
     return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
 
-  /** Tells whose a login is, with a new ticket if a password is behind it. */
+  /** Builds the reply to a login. It includes a new ticket unless the login is based on a certificate. */
   resultOf(login: Login): LoginResult {
     const { clusterId, options } = this.#options;
     const { enabled } = this;
@@ -168,7 +168,7 @@ export class Authority implements Authenticator {
     return refusal;
   }
 
-  /** As `refusalOf`, without a line. A node that knows no users has no data to protect either. */
+  /** Like `refusalOf`, but does not log. A node without a store has no data to protect, so it allows everything. */
   authorize(login: Login, need: AccessLevel): RequestRefusal | null {
     const users = this.users();
     return users === null ? null : authorize(need, login, users);
@@ -193,7 +193,10 @@ export class Authority implements Authenticator {
     });
   }
 
-  /** Makes the command for a change. The log judges who asks; this only keeps others than root from the hasher and from the settings' refusals. */
+  /**
+   * Builds the command for a change to users or roles. The state machine authorizes the command when it is applied. The
+   * check here only stops non-root users from running the hasher or learning this node's settings from errors.
+   */
   async prepare(
     change: AuthChange,
     login: Login,
@@ -221,7 +224,7 @@ export class Authority implements Authenticator {
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
     if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
-    // This is done ahead, so that the tickets that come after a failover do not wait for the lost leader.
+    // Catching up in advance means that tickets presented after a failover need not wait for the lost leader.
     this.#tryAtMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }

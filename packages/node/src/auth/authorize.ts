@@ -1,4 +1,4 @@
-// Reads are judged in the turn in which they begin to read, so by the users of the very state that they show (A2).
+// A read is authorized in the event-loop turn in which it starts, so permissions and data come from one state (A2).
 import type { Refused, Rights, UsersView } from "@raftkv/fsm";
 import { Op } from "@raftkv/protocol";
 import type { ClientRequest, KeyRange, Txn } from "@raftkv/protocol";
@@ -8,15 +8,15 @@ import { accessLevelFor } from "./needs.js";
 import type { AccessLevel } from "./needs.js";
 import { NOT_ROOT, NO_LOGIN, denialOf } from "./refusals.js";
 
-/** A standing, read on a range, or all that a transaction needs. */
+/** The permission that a read requires: an access level, read access to a range, or a transaction's permissions. */
 export type ReadNeed = AccessLevel | KeyRange | Txn;
 
-/** Null when the login is nobody's. */
+/** Returns null for an anonymous login. */
 export function rightsOf(login: Login | undefined, users: UsersView): Rights | null {
   return users.rightsOf(login?.numberIn(users) ?? 0);
 }
 
-/** Null when the login has what is needed. */
+/** Returns the denial, or null if the login has the required permission. */
 export function authorize(need: ReadNeed, login: Login | undefined, users: UsersView): RequestRefusal | null {
   if (!users.enabled || need === "anybody") return null;
   const rights = rightsOf(login, users);
@@ -25,7 +25,7 @@ export function authorize(need: ReadNeed, login: Login | undefined, users: Users
   return worded("start" in need ? rights.toRead(need) : rights.toRun(need));
 }
 
-/** Judges a read of the node's own protocol. Listings are filtered besides, and the keys of a lease judged once they are read. */
+/** Authorizes a read of the native protocol. The caller still filters listings and checks a lease's keys. */
 export function authorizeRead(
   request: ClientRequest,
   login: Login | undefined,
@@ -42,7 +42,7 @@ export function authorizeRead(
   return authorize(accessLevelFor(request.op), login, users);
 }
 
-/** The refusal names no key. */
+/** The denial does not reveal which key is unreadable. */
 export function authorizeLeaseKeys(
   keys: readonly Uint8Array[],
   rights: Rights | null,

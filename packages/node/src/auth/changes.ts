@@ -1,4 +1,4 @@
-// What a node does with a change of users before it goes into the log.
+// Validates a change to users or roles and turns it into a command for the log.
 import type { Command, UsersChange, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import type { AuthChange, KeyRange } from "@raftkv/protocol";
@@ -28,7 +28,7 @@ export interface ChangeContext {
   readonly peers: readonly string[];
 }
 
-/** What is wrong with a change whoever asks. The decoder of the node's own protocol has seen to most of it. */
+/** Checks that a change is well-formed. The native protocol's decoder has already done most of these checks. */
 export function faultOf(change: AuthChange): RequestRefusal | null {
   if (!("name" in change)) return null;
   if (change.name === "" && (change.kind === "userAdd" || change.kind === "roleAdd"))
@@ -41,7 +41,7 @@ export function faultOf(change: AuthChange): RequestRefusal | null {
     : null;
 }
 
-/** An empty password is what a script sends whose variable is not set. */
+/** Rejects an empty password, which usually comes from an unset variable in a script. */
 export function faultOfPassword(password: Uint8Array): RequestRefusal | null {
   if (password.length > PASSWORD_BYTES_MAX) return tooLong("password", PASSWORD_BYTES_MAX);
   if (!isEmptyPassword(password)) return null;
@@ -49,7 +49,7 @@ export function faultOfPassword(password: Uint8Array): RequestRefusal | null {
   return { code: "INVALID_ARGUMENT", message };
 }
 
-/** What this node's settings forbid. The log cannot judge it, since settings differ between members (F1). */
+/** Checks a change against this node's settings. The state machine cannot, because members' settings differ (F1). */
 export function objectionTo(change: AuthChange, context: ChangeContext): RequestRefusal | null {
   const { options, users } = context;
   if (change.kind === "enable")
@@ -63,7 +63,7 @@ export function objectionTo(change: AuthChange, context: ChangeContext): Request
   };
 }
 
-/** Makes the command, with a hash in the place of the password (A6). */
+/** Builds the command, replacing the password with its hash (A6). */
 export async function commandOf(
   change: AuthChange,
   passwords: Passwords,
@@ -80,7 +80,7 @@ export async function commandOf(
   return "code" in secret ? secret : command({ kind, name, secret });
 }
 
-/** Members that all talk over loopback cannot be reached from another machine. */
+/** Peers count as secured without TLS if they all use loopback, because no other machine can reach them. */
 function arePeersSecured({ options, peers }: ChangeContext): boolean {
   if (options.peerCertificates !== null || options.authWithoutPeerTls === true) return true;
   return (

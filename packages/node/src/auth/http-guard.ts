@@ -11,7 +11,10 @@ import { snapshotRefusal } from "./snapshot-guard.js";
 
 const COLON = 0x3a;
 
-/** Judges a request of plain HTTP, by its header `authorization` (RFC 7617, RFC 6750) or its certificate. Null lets it pass. */
+/**
+ * Authorizes an HTTP request by its `authorization` header (RFC 7617, RFC 6750) or its certificate. Returns null if the
+ * request is allowed.
+ */
 export async function httpRefusal(
   request: IncomingMessage,
   url: URL,
@@ -23,7 +26,7 @@ export async function httpRefusal(
   const bySetting = options.statusAccess ?? "anybody";
   const need = listed === "setting" ? bySetting : (listed as AccessLevel);
   if (need === "anybody") return null;
-  // Whoever has closed these pages wants them closed also at a node that cannot check a login.
+  // Pages restricted by --status-access stay restricted on a node that cannot check logins.
   if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
   const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);
@@ -33,7 +36,7 @@ export async function httpRefusal(
   return authority.refusalOf(login, need);
 }
 
-/** Judges a request for a snapshot once more, when that is open. */
+/** Authorizes a snapshot request a second time, after the snapshot has been opened. */
 export function httpSnapshotRefusal(
   request: IncomingMessage,
   authority: Authority,

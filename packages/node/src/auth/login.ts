@@ -4,13 +4,13 @@ import { MEMBER_USER } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import { storedName } from "./names.js";
 
-/** Who is behind a request. It says nothing of permissions: those are looked up whenever something is judged. */
+/** The identity behind a request. It holds no permissions; they are looked up for each authorization. */
 export class Login {
   /** The client's address without its port. */
   readonly address: string;
-  /** The user's number, if a password or a ticket proved it; otherwise 0. */
+  /** The user's number if a password or ticket authenticated the user, otherwise 0. */
   readonly proven: number;
-  /** The common name of a verified certificate, as the state stores names. */
+  /** The common name of a verified client certificate, encoded by `storedName`. */
   readonly #certified: string | null;
 
   constructor(address: string, proven: number, certified: string | null = null) {
@@ -19,12 +19,12 @@ export class Login {
     this.#certified = certified;
   }
 
-  /** Logins with the same proof are the same user, whichever that is. */
+  /** A key that is equal for two logins only if they identify the same user. */
   get proof(): number | string {
     return this.#certified ?? this.proven;
   }
 
-  /** 0 for nobody. A certificate stands for whichever user has its name now. */
+  /** Returns the user's number, or 0 if anonymous. A certificate maps to the user that currently has its name. */
   numberIn(users: UsersView | null): number {
     return this.#certified === null ? this.proven : (users?.named(this.#certified)?.number ?? 0);
   }
@@ -32,7 +32,7 @@ export class Login {
 
 export const ANONYMOUS = new Login("", 0);
 
-/** The node itself. It is nobody while there never were users, so that its entries stay readable for older members. */
+/** The node's own login. It is anonymous until the first user is added, so older members can read its entries. */
 export class OwnLogin extends Login {
   constructor() {
     super("", 0);
@@ -46,7 +46,7 @@ export class OwnLogin extends Login {
 export function loginOfSocket(socket: Socket): Login {
   const subject =
     socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate().subject : undefined;
-  // Several common names come as an array, and name nobody.
+  // A certificate with several common names yields an array, and identifies no user.
   const name: unknown = subject?.CN;
   return new Login(socket.remoteAddress ?? "", 0, typeof name === "string" ? storedName(name) : null);
 }

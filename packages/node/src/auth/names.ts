@@ -1,4 +1,4 @@
-/** The state machine keeps a name with one character for each byte of its UTF-8. */
+/** Encodes a name as the state machine stores it, with one character per UTF-8 byte. */
 export function storedName(name: string): string {
   return Buffer.from(name).toString("latin1");
 }

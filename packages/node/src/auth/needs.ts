@@ -1,17 +1,20 @@
 import { Op } from "@raftkv/protocol";
 
-/** What is judged by who asks alone. */
+/** A requirement that depends only on the client's identity, not on any key. */
 export type AccessLevel = "anybody" | "login" | "root";
 
 /**
- * What an operation needs while authentication is on. All but `anybody` and `setting` need a login, and the role root has everything.
+ * The permission that an operation requires while authentication is on. Every value except `anybody` and `setting`
+ * requires a login. The root role has all permissions.
  *
- * - `read`, `write`, `readwrite`: that permission for the whole key, range or stream. Previous values need `read` too, and a put with a lease `leaseWrite`.
- * - `parts`: what each compare and each operation of both branches needs.
- * - `leaseWrite`: write on all keys of the lease. `leaseRead`: read on all of them, if they are asked for.
- * - `filtered`: the answer leaves out what the user may not read.
- * - `self`: root, but a user may see itself and its own roles.
- * - `setting`: what `--status-access` says.
+ * - `read`, `write`, `readwrite`: that permission on the whole key, range or stream. Returning previous values also
+ * requires `read`, and a put with a lease also requires `leaseWrite`.
+ * - `parts`: the permissions of every compare and every operation in both branches.
+ * - `leaseWrite`: write permission on all keys of the lease.
+ * - `leaseRead`: read permission on all keys of the lease, if the request asks for the keys.
+ * - `filtered`: the reply omits entries that the user may not read.
+ * - `self`: root, except that users may view their own account and roles.
+ * - `setting`: the level set by `--status-access`.
  */
 export type Need =
   | AccessLevel
@@ -25,10 +28,10 @@ export type Need =
   | "self"
   | "setting";
 
-/** Every operation that a client can ask for (A1). What is missing here is for root. */
+/** The requirement of every client operation (A1). An operation that is not listed requires root. */
 export const NEEDS: {
   readonly own: Readonly<Record<keyof typeof Op, Need>>;
-  /** By gRPC path. The JSON gateway calls the same methods. */
+  /** Keyed by gRPC path. The JSON gateway calls the same methods. */
   readonly etcd: Readonly<Record<string, Need>>;
   readonly http: Readonly<Record<string, Need>>;
 } = {
@@ -75,7 +78,7 @@ export const NEEDS: {
     "/etcdserverpb.Lease/LeaseGrant": "login",
     "/etcdserverpb.Lease/LeaseLeases": "login",
     "/etcdserverpb.Maintenance/Status": "login",
-    // A login lists the alarms. To raise or disarm one needs root.
+    // Any logged-in user may list alarms. Raising or disarming an alarm requires root.
     "/etcdserverpb.Maintenance/Alarm": "login",
     "/etcdserverpb.KV/Range": "read",
     "/etcdserverpb.KV/RangeStream": "read",
@@ -145,7 +148,7 @@ const BY_NUMBER = new Map<number, Need>(
   Object.entries(Op).map(([name, op]) => [op, NEEDS.own[name as keyof typeof Op]]),
 );
 
-/** What an operation of the node's own protocol needs before its keys are looked at. */
+/** Returns the access level that a native operation requires before its keys are checked. */
 export function accessLevelFor(op: Op): AccessLevel {
   const need = BY_NUMBER.get(op) ?? "root";
   return need === "anybody" || need === "root" ? need : "login";

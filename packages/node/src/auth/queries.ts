@@ -5,7 +5,9 @@ import { authorize } from "./authorize.js";
 import type { Login } from "./login.js";
 import { quoted, shownName, storedName } from "./names.js";
 
-/** Answers a question about users and roles. The permission comes first, so a refusal does not tell whether a name exists (A3). */
+/**
+ * Answers a query about users and roles. It authorizes first, so a denial does not reveal whether a name exists (A3).
+ */
 export function answerQuery(
   query: AuthQuery,
   login: Login | undefined,

@@ -30,24 +30,23 @@ const LACKS: Readonly<Record<string, string>> = {
   writeStream: "write the stream",
 };
 
-/** Whether the client was refused for who it is. */
 export function isDenial(code: string): boolean {
   return code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";
 }
 
-/** Puts the state machine's UNAUTHENTICATED or PERMISSION_DENIED into words. They repeat only what the request said (A3). */
+/** Builds the message for a denial from the state machine. It reveals nothing that was not in the request (A3). */
 export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   if (code === "UNAUTHENTICATED") return NO_LOGIN;
   const [fact = "root"] = Object.keys(facts);
   if (fact === "root") return NOT_ROOT;
   const what =
     key === undefined ? `write all keys of the lease ${facts[fact]}` : `${LACKS[fact]} ${quoted(key)}`;
-  // A permission on the name alone looks right to whoever gave it, and covers none of the records.
+  // A permission on the stream's exact name is a common mistake: it covers none of the stream's records.
   const hint = fact.endsWith("Stream") ? ", which needs a permission on a prefix of its name" : "";
   return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }
 
-/** Puts a refused change of users into words. */
+/** Builds the message for a rejected change to users or roles. */
 export function changeRefusalOf({ code, facts }: Refused): RequestRefusal {
   const forRoot = "authentication needs a user root with the role root";
   if ("root" in facts)

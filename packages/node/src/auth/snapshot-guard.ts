@@ -9,9 +9,9 @@ const MAY_BE_ON = unavailable(
 );
 
 /**
- * Judges who asks for a snapshot, once it is open: the node may have applied more while it was opened (A2). A snapshot holds the keys
- * that sign tickets, and an old one opens the cluster as well as a new one. So a member that may have missed `auth enable` gives it
- * to root alone (A6).
+ * Authorizes a snapshot request after the snapshot is open, because the node may have applied more entries meanwhile
+ * (A2). Even an old snapshot contains the keys that sign tickets, so a member that may have missed `auth enable` serves
+ * snapshots only to root (A6).
  */
 export async function snapshotRefusal(
   authority: Authority,

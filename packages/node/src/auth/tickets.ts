@@ -1,4 +1,5 @@
-// A ticket is a user's number and a time, signed with that user's key. The key is replicated, so every member takes it (A5).
+// A ticket is a user number and an expiry time, signed with the user's key. The key is replicated, so every member
+// accepts the ticket (A5).
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { User, UsersView } from "@raftkv/fsm";
 
@@ -6,10 +7,10 @@ const FIELD_BYTES = 6;
 const HEAD_BYTES = 2 * FIELD_BYTES;
 const TICKET_BYTES = HEAD_BYTES + 32;
 export const TICKET_LENGTH = Math.ceil((TICKET_BYTES * 4) / 3);
-/** Signs in the place of a user that is not there, so that this takes as long. */
+/** The key used when the user does not exist, so that verification takes the same time. */
 const NO_KEY = new Uint8Array(32);
 
-/** `expiresAtMs` is of the wall clock, the only one that members share. */
+/** `expiresAtMs` is wall-clock time, because members share no other clock. */
 export function issueTicket(user: User, clusterId: string, expiresAtMs: number): string {
   const head = Buffer.alloc(HEAD_BYTES);
   head.writeUIntBE(user.number, 0, FIELD_BYTES);
@@ -17,13 +18,13 @@ export function issueTicket(user: User, clusterId: string, expiresAtMs: number):
   return Buffer.concat([head, signature(user.secret.key, clusterId, head)]).toString("base64url");
 }
 
-/** The number that a ticket claims; 0 if it is no ticket. */
+/** Returns the ticket's user number without verifying it, or 0 if the ticket is malformed. */
 export function claimedNumber(ticket: string): number {
   const bytes = Buffer.from(ticket, "base64url");
   return bytes.length === TICKET_BYTES ? bytes.readUIntBE(0, FIELD_BYTES) : 0;
 }
 
-/** Null unless the ticket is valid now. */
+/** Returns the ticket's user, or null if the ticket is invalid or has expired. */
 export function userOfTicket(
   ticket: string,
   users: UsersView,
@@ -38,7 +39,9 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/** A cluster that was restored from a snapshot has the same keys and another id, so its tickets do not open the original. */
+/**
+ * The cluster id is signed too, so tickets from a restored copy, which has the same keys, do not work on the original.
+ */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

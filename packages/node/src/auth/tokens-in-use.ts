@@ -1,6 +1,6 @@
 import { TICKET_LENGTH } from "./tickets.js";
 
-/** A token that is pushed out still holds until the time that it carries, and after that its client logs in again. */
+/** An evicted token stays valid until its signed expiry time. After that, its client must log in again. */
 const GENERATION_MAX = 50_000;
 
 interface Use {
@@ -10,8 +10,8 @@ interface Use {
 }
 
 /**
- * Remembers when each token of etcd's API was last shown to this member. etcd's clients never renew a token, since there each use
- * gives it its whole time again. Two generations keep the tokens of recent use without reordering anything for a call.
+ * Tracks when each token of etcd's API was last used on this member. etcd's clients never renew a token, because etcd
+ * extends a token's lifetime on every use. Two generations approximate an LRU cache without reordering on each call.
  */
 export class TokensInUse {
   readonly #ttlMs: number;
@@ -24,7 +24,7 @@ export class TokensInUse {
     this.#generationMax = generationMax;
   }
 
-  /** Counts a use and returns the user's number, or 0 if the token is unknown or was idle for too long. */
+  /** Records a use. Returns the user's number, or 0 if the token is unknown or has been idle for too long. */
   use(token: string, nowMs: number): number {
     const young = this.#young.get(token);
     const use = young ?? this.#old.get(token);
@@ -34,9 +34,9 @@ export class TokensInUse {
     return use.user;
   }
 
-  /** Takes a token whose signature and time were found valid. */
+  /** Adds a token whose signature and expiry time have been verified. */
   add(token: string, user: number, nowMs: number): void {
-    // The copy lets go of the header that the token was cut from.
+    // The token is copied because a substring would keep the whole request header alive.
     if (token.length === TICKET_LENGTH)
       this.#keep({ token: Buffer.from(token).toString(), user, atMs: nowMs });
   }

@@ -1,7 +1,9 @@
-/** Reports of damage and of differing replicas show a key in quotes or in hex. This goes from the first to the last, whatever the keys hold. */
+/**
+ * Error reports show keys in quotes or in hex. A key can contain anything, so this matches from the first to the last.
+ */
 const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 
-/** Words what is wrong with a node for somebody who may not be allowed to read its keys (A3). */
+/** Removes the keys from an error report, for clients that may lack permission to read them (A3). */
 export function withoutKeys(report: string): string {
   return report.replace(SHOWN_KEYS, "(see the node's log)");
 }

@@ -1,17 +1,17 @@
 import type { Registry } from "prom-client";
 
-/** Upper bounds in seconds; what took longer is in the last bucket, `+Inf`. */
+/** The upper bounds of the buckets. Longer durations fall into the final `+Inf` bucket. */
 const BOUNDS_SECONDS = [
   0.00005, 0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10,
 ];
 const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
 /**
- * How long something takes, as a Prometheus histogram. Every write is observed, so this counts in a plain array, and makes
- * what Prometheus reads only when it asks.
+ * A Prometheus histogram of durations. Every write is observed, so it counts in a plain array and builds the samples
+ * only at scrape time.
  */
 export class DurationHistogram {
-  /** One more than there are bounds. */
+  /** One count per bound, plus the `+Inf` bucket. */
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
 
@@ -31,7 +31,7 @@ export class DurationHistogram {
       get: () => ({ name, help, type: "histogram", aggregator: "sum", values: this.#values(name) }),
       reset: () => undefined,
     };
-    // The registry asks nothing else of a metric.
+    // The registry uses only the members defined above.
     registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
   }
 

@@ -1,4 +1,4 @@
-/** What a node process exits with. The same numbers stand in docs/reference/errors.md. */
+/** The exit statuses of a node process. docs/reference/errors.md lists them too. */
 export const EXIT = {
   usage: 2,
   notYet: 69,
@@ -9,7 +9,7 @@ export const EXIT = {
   removed: 77,
 } as const;
 
-/** The data directory cannot be used as it was asked for. Says what is there and what is allowed. */
+/** The data directory cannot be used as requested. The message describes its state and the options. */
 export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
   readonly code: "NO_DATA" | "NOT_MOUNTED" | "FOREIGN_DATA" | "DAMAGED" | "REMOVED" | "UNFINISHED";
@@ -21,8 +21,8 @@ export class DataDirectoryError extends Error {
 }
 
 /**
- * This replica holds something else than a majority at the same index. Nobody knows why, or since when: it must be replaced,
- * with an empty directory under a new identity.
+ * This replica's hash differs from the majority's at the same index. The cause and extent are unknown, so the node must
+ * be replaced by a new member with an empty directory.
  */
 export class ReplicaDiffersError extends Error {
   override readonly name = "ReplicaDiffersError";
@@ -30,9 +30,9 @@ export class ReplicaDiffersError extends Error {
   readonly index: number;
   readonly expected: string;
   readonly found: string;
-  /** Who agreed on what was expected. */
+  /** The members that agreed on the expected hash. */
   readonly agreed: readonly string[];
-  /** In which keys, as it stands behind the index; empty: somewhere. */
+  /** A phrase for the message that names the differing keys, or "" if they are unknown. */
   readonly where: string;
 
   constructor(facts: {
@@ -55,15 +55,15 @@ export class ReplicaDiffersError extends Error {
   }
 }
 
-/** Why a socket cannot listen, where waiting does not help. An address, a name or a port may be there a moment later. */
+/** Listen errors that retrying cannot fix. After any other error, the address or port may become available. */
 const LASTING_LISTEN_FAULTS = new Set(["EACCES", "EPERM", "EINVAL", "EAFNOSUPPORT"]);
 
-/** The process cannot listen where it was told to. */
+/** The process cannot listen on a configured address. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code = "LISTEN_FAILED";
   readonly address: string;
-  /** The address may be right, and not be there or free yet, as just after a boot. */
+  /** True if the error may be temporary, for example because the network is not up yet after a boot. */
   readonly mayPass: boolean;
 
   constructor(address: string, cause: NodeJS.ErrnoException) {
@@ -101,7 +101,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   STORE_OPEN_FAILED: EXIT.storage,
 };
 
-/** Of sockets: an error of the system as well, but nothing that log or store have said. */
+/** Socket errors. They have a `syscall` like file system errors, but do not indicate a storage failure. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",
   "ECONNREFUSED",
@@ -111,13 +111,13 @@ const NETWORK_CODES = new Set([
   "EHOSTUNREACH",
 ]);
 
-/** The exit status for an error that ends the process. What nobody expected is a bug of ours (C6, F4). */
+/** Returns the exit status for a fatal error. An unrecognized error is treated as a bug (C6, F4). */
 export function exitCodeOf(error: unknown): number {
   const { code, mayPass, syscall } = (error ?? {}) as Readonly<Record<string, unknown>>;
   if (mayPass === true) return EXIT.notYet;
   const known = typeof code === "string" ? EXIT_CODES[code] : undefined;
   if (known !== undefined) return known;
-  // The file system said no, to the log, the store or node.json.
+  // Any other failed system call is a file operation on the log, the store or node.json.
   const ofFileSystem = typeof syscall === "string" && !NETWORK_CODES.has(String(code));
   return ofFileSystem ? EXIT.storage : EXIT.invariant;
 }

@@ -7,29 +7,29 @@ export interface RequestRefusal extends ReplyFacts {
   readonly message: string;
 }
 
-/** Long enough for a full budget to drain on a disk that works. */
+/** Long enough for a healthy disk to drain a full write budget. */
 const OVERLOADED_RETRY_MS = 100;
 /** Long enough for another member to be elected. */
 const NO_SPACE_RETRY_MS = 100;
 
-/** Why a server that does not lead takes no write. */
+/** The refusal that a non-leader gives to a write. */
 export function notLeader(leader: LeaderHint | null): RequestRefusal {
   return leader === null
     ? unavailable("no leader is known")
     : { code: "NOT_LEADER", message: `the leader is ${leader.name}`, leader, retryAfterMs: null };
 }
 
-/** Nothing was done, and another node, or this one later, may do it. */
+/** The request had no effect. The client can retry it on another node, or on this node later. */
 export function unavailable(message: string): RequestRefusal {
   return { code: "UNAVAILABLE", message, leader: null, retryAfterMs: null };
 }
 
-/** Nothing was done: there is no room for it now. */
+/** The request had no effect because the node has no capacity for it now. */
 export function overloaded(message: string): RequestRefusal {
   return { code: "OVERLOADED", message, leader: null, retryAfterMs: OVERLOADED_RETRY_MS };
 }
 
-/** Nothing was done: the disk is full. Another member is about to lead, or room is about to be made. */
+/** The write had no effect because the disk is full. A retry may succeed under a new leader or once space is freed. */
 export function noSpace(freeBytes: number, neededBytes: number): RequestRefusal {
   return {
     code: "NO_SPACE",
@@ -39,12 +39,12 @@ export function noSpace(freeBytes: number, neededBytes: number): RequestRefusal 
   };
 }
 
-/** What the client is told of a proposal that the core did not take. */
+/** Converts the Raft core's rejection of a proposal into a refusal for the client. */
 export function rejected(reason: RejectionReason, leader: LeaderHint | null): RequestRefusal {
   switch (reason) {
     case "overloaded":
       return overloaded("too many bytes wait to be committed");
-    // The leader is this server still: a hint would send the client back to where it is.
+    // This node is still the leader in these cases, so a leader hint would send the client back here.
     case "transferring":
       return unavailable("leadership is being handed over");
     case "witness":
@@ -60,7 +60,7 @@ export function rejected(reason: RejectionReason, leader: LeaderHint | null): Re
   }
 }
 
-/** It stands in the log, and nobody knows what will become of it (C1). */
+/** The write is in the log, and may or may not be committed later (C1). */
 export const OUTCOME_UNKNOWN: RequestRefusal = {
   code: "OUTCOME_UNKNOWN",
   message: "the write was appended, but not committed while this node waited: it may yet be",
@@ -68,11 +68,11 @@ export const OUTCOME_UNKNOWN: RequestRefusal = {
   retryAfterMs: null,
 };
 
-/** A read gets this when it has waited in vain for the entries that it must show (R18, C10). */
+/** A read timed out waiting for this node to apply the entries that the read must reflect (R18, C10). */
 export const NOT_SHOWN: RequestRefusal = {
   code: "TIMEOUT",
   message: "its deadline passed before this node had everything that it must show",
 };
 
-/** Nothing of it was appended, so another node may be asked at once (C4). */
+/** The write was not appended, so the client can retry on another node at once (C4). */
 export const STOPPING: RequestRefusal = unavailable("this node stops");

@@ -1,7 +1,7 @@
 import type { Registry } from "prom-client";
 import { DurationHistogram } from "./duration-histogram.js";
 
-/** How long the steps of a node take. Each is observed where it happens. */
+/** The node's latency histograms. */
 export class Timings {
   readonly write = new DurationHistogram();
   readonly read = new DurationHistogram();

@@ -1,10 +1,10 @@
-/** What a terminal obeys or does not show. The two joiners are left out: some scripts and emoji are written with them. */
+/** Matches control and invisible characters, except the two zero-width joiners that some scripts and emoji need. */
 export const UNSEEN = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
 const EVERY_UNSEEN = new RegExp(UNSEEN, "gu");
 const SHORT_FORMS: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 
-/** The text for a message, with control characters written out as in a program: `\r`, `\x1b`, `\u{feff}`. */
+/** Escapes control characters as in source code: `\r`, `\x1b`, `\u{feff}`. */
 export function visible(text: string): string {
   return text.replaceAll(EVERY_UNSEEN, (character) => {
     const hex = (character.codePointAt(0) ?? 0).toString(16).padStart(2, "0");
@@ -12,7 +12,7 @@ export function visible(text: string): string {
   });
 }
 
-/** The same for a text of several lines, such as a stack. */
+/** Like `visible`, but keeps line breaks, for example in a stack trace. */
 export function visibleLines(text: string): string {
   return text.split("\n").map(visible).join("\n");
 }

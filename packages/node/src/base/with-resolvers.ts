@@ -1,4 +1,4 @@
-/** A promise, and what settles it. Whoever wants to know looks at it when it likes: nobody has to. */
+/** Like `Promise.withResolvers`, except that an unobserved rejection is not reported as unhandled. */
 export function withResolvers(): {
   promise: Promise<void>;
   resolve: () => void;

@@ -15,7 +15,7 @@ import { VERSION } from "../base/version.js";
 /** How long `/ready` waits for a leader to confirm a read. */
 const READY_MS = 1_000;
 
-/** Of those that are not asked for with GET and HEAD. */
+/** The allowed methods of each path. Paths that are not listed allow GET and HEAD. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
   "/v1/admin/resume-expiry": ["POST"],
@@ -25,11 +25,11 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 export interface HttpRoutesOptions extends StatusSource {
   readonly authority: Authority;
   readonly metrics: Registry;
-  /** Null at a witness, and while nothing is served. */
+  /** Returns null on a witness and while the node is not serving. */
   readonly snapshots: () => GroupSnapshots | null;
 }
 
-/** What the client address answers over plain HTTP. */
+/** Returns the handler for plain HTTP requests on the client address. */
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
@@ -66,7 +66,7 @@ async function answer(
       const failure = failureOf(options);
       const added = protocols.health(url.searchParams);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
-      // A liveness probe must not restart a node that heals: its snapshot would begin anew each time.
+      // A liveness probe must not restart a healing node, because each restart would restart the snapshot transfer.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
       else json(response, 200, { status: "ok", ...added });
       return;
@@ -103,7 +103,7 @@ async function answer(
   }
 }
 
-/** Answers a request that may not be served. */
+/** Sends the refusal, if there is one, and returns whether it did. */
 function isRefused(response: ServerResponse, refusal: RequestRefusal | null): boolean {
   if (refusal === null) return false;
   const code = httpStatusOf(refusal);
@@ -112,13 +112,13 @@ function isRefused(response: ServerResponse, refusal: RequestRefusal | null): bo
   return true;
 }
 
-/** Null: it is none. In a path two slashes at its beginning are no host (RFC 9112, 3.2.1), as they would be in a link. */
+/** Parses the request target, or returns null. A leading "//" is part of the path, not a host (RFC 9112, 3.2.1). */
 function targetOf({ url = "/" }: IncomingMessage): URL | null {
   const target = url.startsWith("/") ? `http://node${url}` : url;
   return URL.canParse(target, "http://node") ? new URL(target, "http://node") : null;
 }
 
-/** What is wrong with a node, for people and for programs. */
+/** Returns the code and message of the node's failure, or null if it has not failed. */
 function failureOf(options: HttpRoutesOptions): { readonly code: string; readonly reason: string } | null {
   const failure = options.failure();
   return failure && { code: codeOf(failure), reason: options.authority.forAnybody(failure.message) };
@@ -149,7 +149,7 @@ async function status(
   json(response, 200, found && forAnybody(found, options.authority));
 }
 
-/** One after the other however many ask: each is of all that was applied when it began. */
+/** Concurrent requests are served in sequence. Each checkpoint covers all entries applied when it starts. */
 async function checkpoint(
   options: HttpRoutesOptions,
   request: IncomingMessage,
@@ -163,7 +163,7 @@ async function checkpoint(
   else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
 }
 
-/** Has the leader end a restore's hold. The answer says whether it still holds, and the caller asks again until it does not. */
+/** Asks the leader to resume expiry after a restore. The caller repeats the request until `expiryHeld` is false. */
 function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, response: ServerResponse): void {
   if (refusesPage(request, response)) return;
   const group = options.serving()?.group;
@@ -175,14 +175,14 @@ function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, resp
   json(response, 200, { expiryHeld: group.time.isHeld });
 }
 
-/** A page in somebody's browser can send a request here, but not without saying where it comes from. */
+/** Rejects cross-site requests from web pages, which browsers mark with an `origin` header. */
 function refusesPage(request: IncomingMessage, response: ServerResponse): boolean {
   if (request.headers.origin === undefined) return false;
   json(response, 403, { error: "requests from web pages are not served" });
   return true;
 }
 
-/** Has everything that was acknowledged before it was asked for, unless a node's own state was asked for by name. */
+/** Streams a snapshot. It includes every write acknowledged before the request, unless `consistency=serializable`. */
 async function snapshot(
   options: HttpRoutesOptions,
   request: IncomingMessage,
@@ -213,7 +213,10 @@ async function snapshot(
   json(response, 503, { error: "this node saves as many snapshots as it may at one time: ask later" });
 }
 
-/** One after the other: each reads the whole store. Who is gone by then is passed over. */
+/**
+ * Returns a function that runs hash requests one at a time, because each reads the whole store. A request is skipped if
+ * its client has disconnected.
+ */
 function takingTurns(): <T>(request: IncomingMessage, act: () => Promise<T>) => Promise<T | null> {
   let last: Promise<unknown> = Promise.resolve();
   return (request, act) => {
@@ -223,7 +226,7 @@ function takingTurns(): <T>(request: IncomingMessage, act: () => Promise<T>) => 
   };
 }
 
-/** Ready is who can answer a linearizable read, also without a lease: so one is made. */
+/** Returns why the node is not ready, or null. A node is ready if a majority confirms a read; a lease is not enough. */
 async function unreadyReason(options: HttpRoutesOptions): Promise<string | null> {
   const serving = options.serving();
   if (serving === null) {

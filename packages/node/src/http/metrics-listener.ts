@@ -7,21 +7,21 @@ import { refuseUpgrade } from "../net/refuse-upgrade.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
 
-/** Nobody shows a certificate here (C9), so only pages that need no login pass, and no password is ever checked. */
+/** This address has no client certificates (C9), so it serves only pages that need no login and checks no passwords. */
 const PROBES = new Set(
   Object.keys(NEEDS.http).filter((path) => NEEDS.http[path] === "anybody" && path !== "/version"),
 );
 const CLOSED = "--status-access closes /metrics here: ask the client address, which takes a login\n";
 const NOT_HERE = "this address has only /metrics, /health, /ready, /livez and /readyz\n";
-/** Connections, and requests under way. Only scrapers and probes come. */
+/** The limit on connections and on concurrent requests. Only scrapers and probes use this address. */
 const VISITORS_MAX = 32;
 
 interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "onRequest" | "onTurnedAway"> {
-  /** Whether `--status-access` lets anybody see the metrics. */
+  /** True if `--status-access` allows unauthenticated access to the metrics. */
   readonly areMetricsOpen: boolean;
 }
 
-/** The address of `--listen-metrics`: plain HTTP for Prometheus and for probes, which may have no client certificate. */
+/** Serves `--listen-metrics`: plain HTTP for Prometheus and health probes, which may lack a client certificate. */
 export class MetricsListener {
   readonly #http: Server;
   readonly #door: ConnectionGate;

@@ -20,7 +20,7 @@ export interface AuthServiceOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Serves logins and users in the node's own protocol, and guards the operations that neither read nor write the store. */
+/** Serves the native protocol's logins and user changes, and authorizes operations that do not touch the store. */
 export class AuthService {
   readonly #options: AuthServiceOptions;
   readonly #loggingIn = new WeakSet<Requester>();
@@ -29,7 +29,7 @@ export class AuthService {
     this.#options = options;
   }
 
-  /** A login that fails leaves the connection as it was. */
+  /** A failed login leaves the connection's current login unchanged. */
   login(request: LoginRequest, requester: Requester): void {
     const { authority, onFailed } = this.#options;
     const { requestId } = request;
@@ -48,7 +48,7 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** `propose` puts the command into the log, and has the answer told to `origin`. */
+  /** Changes users or roles. `propose` must append the command to the log and report the result to `origin`. */
   change(
     request: AuthChangeRequest,
     requester: Requester,
@@ -81,7 +81,9 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** Calls `serve` if the requester may ask this about members or leadership. Only the leader acts on it, so only the leader judges it. */
+  /**
+   * Authorizes a request about members or leadership, then calls `serve`. Only the leader executes and authorizes it.
+   */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;
@@ -94,7 +96,7 @@ export class AuthService {
     };
     if (now === null || need === "anybody") serve();
     else if (!now.group.leads) {
-      // At a deposed leader a change could wait in line, unjudged, until that node leads again.
+      // On a deposed leader, an unauthorized change could otherwise stay queued until the node leads again.
       if (authority.users()?.enabled === false) serve();
       else requester.refused(requestId, notLeader(now.group.leader));
     } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();

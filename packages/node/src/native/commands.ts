@@ -21,7 +21,7 @@ import type {
   TxnRequest,
 } from "@raftkv/protocol";
 
-/** What goes through the log. */
+/** The requests that are written to the log. */
 export type WriteRequest =
   | PutRequest
   | DeleteRequest
@@ -40,8 +40,8 @@ export type WriteRequest =
   | CatalogChangeRequest;
 
 /**
- * Keys and values stay views of the frame that they came in until the command is encoded into the log's entry (J): see `detachFromFrame`.
- * The command gets its time from `CalendarGate`.
+ * Converts a request into a command. Keys and values remain views of the request's frame until the command is encoded
+ * as a log entry (see `detachFromFrame`). `CalendarGate` adds the command's timestamp later.
  */
 export function commandOf(request: WriteRequest): Command {
   switch (request.op) {
@@ -85,8 +85,8 @@ export function commandOf(request: WriteRequest): Command {
 }
 
 /**
- * Where a write stands in its session (F3). What may be done twice without harm has no number there, so nothing of it is
- * kept; keep-alives of leases and the opening of a session take no notice of the frame's session at all.
+ * Returns the envelope that places a write in its session (F3). Idempotent writes get no sequence number, so their
+ * results are not stored. Lease keep-alives and `sessionOpen` ignore the frame's session.
  */
 export function envelopeOf(
   request: WriteRequest | AuthChangeRequest,
@@ -117,7 +117,7 @@ function placeOf(request: WriteRequest | AuthChangeRequest, place: SessionPlace 
   }
 }
 
-/** What is wrong with a write that comes without a session; null when it needs none. */
+/** Returns the error message for a write that requires a session, or null if the write does not require one. */
 export function needOfSession(request: WriteRequest): string | null {
   if (request.op === Op.sessionClose || request.op === Op.sessionKeepAlive) {
     return "the frame names no session, and this is about one";

@@ -36,31 +36,31 @@ import type { ThrottledSocket } from "../net/socket-throttle.js";
 import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
 
-/** How long a connection that was cut may take to say goodbye. */
+/** How long the close handshake may take before the socket is destroyed. */
 const CUT_MS = 1_000;
-/** The reason in a close frame has at most so many bytes (RFC 6455, 5.5); `ws` throws on more. */
+/** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
 const ENDLESS = "it pings without end";
-/** Replies that are not held back until the turn ends. */
+/** Once this many bytes of replies are buffered, they are sent without waiting for the end of the turn. */
 const FLUSH_BYTES = 1024 * 1024;
-/** Larger frames are written one by one: to copy them takes longer than to write them. */
+/** Frames above this average size are written separately, because joining them would cost more than it saves. */
 const JOINED_BYTES_MAX = 8 * 1024;
-/** Unread replies that are everybody's right, however many clients do not read theirs. */
+/** Every client may leave this many bytes unread, even when the node's total is over its limit. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
-/** What a connection needs of the listener that it came through. */
+/** The parts of the listener that a connection uses. */
 export interface ConnectionHost {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
   readonly traffic: ClientTraffic;
   readonly scheduler: RequestScheduler;
-  /** It said hello. False: there are too many clients. */
+  /** Called after a valid hello. Returns false if the node has too many clients. */
   readonly onGreeted: (connection: ClientConnection) => boolean;
-  /** Asks for one `turnEnded()` at the end of this turn. */
+  /** Schedules one call of `turnEnded()` at the end of this event-loop turn. */
   readonly onReplies: (connection: ClientConnection) => void;
 }
 
-/** One client: decodes what it sends, collects the replies of a turn, and sends them as one frame. */
+/** One client's connection. It decodes requests, and sends the replies of each event-loop turn as one frame. */
 export class ClientConnection implements Requester, Throttled, ThrottledSocket, NativeSink {
   readonly socket: Socket;
   readonly kept: KeptAccount;
@@ -77,15 +77,15 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #keptRequests: KeptRequests;
   #greeted = false;
   #takesWarnings = false;
-  /** Leaves at the end of the turn, in one write: that takes as long as a dozen small frames. */
+  /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
-  /** Requests that were answered in this turn. */
+  /** The number of requests answered in this turn. */
   #answers = 0;
   #closed = false;
-  /** Requests of it wait in the inbox. */
+  /** True while requests are queued in the inbox. */
   #isFull = false;
-  /** The socket throttle holds it, so that others are read first. */
+  /** True while the socket throttle has paused this connection so that others are read first. */
   #isHeld = false;
 
   constructor(webSocket: WebSocket, socket: Socket, remote: string, host: ConnectionHost) {
@@ -146,7 +146,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     });
   }
 
-  /** Sends the replies of this turn, and begins what they make room for. */
+  /** Sends this turn's replies, and starts the queued requests that now fit the client's window. */
   turnEnded(): void {
     this.#isTurnEndWanted = false;
     this.flush();
@@ -160,7 +160,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (!this.#closed) this.#guarded(() => this.#inbox.goOn());
   }
 
-  /** Sends everything so far. */
   flush(): void {
     if (this.#outbox.isEmpty) return;
     this.#write();
@@ -185,7 +184,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#closed;
   }
 
-  /** Half of what it may leave unread, so that this comes before the cut. */
+  /** True at half the limit of unread bytes, so that backpressure starts before the client is disconnected. */
   get isBehind(): boolean {
     const unsent = this.unsentBytes;
     return (
@@ -198,7 +197,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#webSocket.bufferedAmount + this.#outbox.bytes;
   }
 
-  /** What was read of a message that is not whole, about. */
+  /** The approximate number of bytes received of an incomplete message. */
   get partialBytes(): number {
     return this.#isFull ? 0 : this.#keepAlive.partialBytes;
   }
@@ -243,7 +242,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.answer(refusalReply(requestId, refusal), 0);
   }
 
-  /** Finds out whether anybody is still there. */
+  /** Runs the periodic liveness check, and drops the connection if the client has been silent for too long. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     this.#keepAlive.allowPings();
     if (this.#closed || !this.#greeted) return;
@@ -255,7 +254,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (silence !== null) this.drop(silence.why, silence.kind);
   }
 
-  /** Cuts it without a goodbye, which nobody would read. */
+  /** Destroys the connection without a close handshake, which the client would not read. */
   drop(why: string, kind = why): void {
     if (this.#closed) return;
     this.#tellOfCut(kind, why);
@@ -274,7 +273,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#host.onReplies(this);
   }
 
-  /** What still comes of a client that was cut is not looked at. Who sends on does not say goodbye, and may go on for ever: it is not read any more (C5). */
+  /** Returns true if the connection is closed. A client that keeps sending after that is no longer read (C5). */
   #isCut(): boolean {
     if (this.#closed) this.#webSocket.pause();
     return this.#closed;
@@ -325,7 +324,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#greeted = true;
   }
 
-  /** At once, with what waits before it. */
+  /** Sends a frame immediately, after any buffered output. */
   #send(frame: PackedFrame): void {
     this.#outbox.frame(frame);
     this.#write();
@@ -348,15 +347,15 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (this.#closed) return;
     const why = detail ?? kind;
     this.#tellOfCut(kind, why);
-    // Told why if it still reads. What it sent may stand in there, in letters of several bytes.
+    // The reason may quote the client's multi-byte text, so it is truncated at a character boundary.
     const { read } = new TextEncoder().encodeInto(why, new Uint8Array(WHY_BYTES_MAX));
     this.#leave(code, why.slice(0, read));
   }
 
-  /** Nothing that it sends is looked at any more, and it is gone soon in any case. */
+  /** Starts the close handshake and ignores further input. The socket is destroyed after `CUT_MS` at the latest. */
   #leave(code: number, why: string): void {
     this.#end();
-    // A paused one would not hear the other side's goodbye.
+    // A paused socket would never read the client's close frame.
     this.#isFull = false;
     this.#isHeld = false;
     this.#pauseOrResume();

@@ -33,14 +33,14 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly identity: () => Omit<NodeIdentity, "limits">;
   readonly authority: Authority;
   readonly admission: WriteAdmission;
-  /** What serves; null while the cluster has not formed, and once this node is broken. */
+  /** Returns null before the cluster has formed and after this node has failed. */
   readonly serving: () => ServingGroup | null;
-  /** Why nothing serves now. */
+  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
   readonly timings: Timings;
 }
 
-/** What a client connection may ask of this node. */
+/** Routes each request of the native protocol to the component that serves it. */
 export class NativeDispatcher {
   readonly #options: NativeDispatcherOptions;
   readonly #reads: Reads;
@@ -72,7 +72,7 @@ export class NativeDispatcher {
     return { ...this.#options.identity(), limits: this.#options.limits };
   }
 
-  /** `session` is that of the frame. The answer comes through `requester`, later or at once. */
+  /** `session` comes from the request's frame. The reply goes to `requester`, possibly before this method returns. */
   serve(request: ClientRequest, session: SessionPlace | null, requester: Requester & NativeSink): void {
     switch (request.op) {
       case Op.get:
@@ -108,7 +108,8 @@ export class NativeDispatcher {
         );
         return;
       case Op.txn:
-        // In a session it is one of the writes there, also when it writes nothing: an appender's next batch names it as its predecessor (F3).
+        // In a session, even a read-only transaction goes through the log, because an appender's next batch names it as
+        // its predecessor (F3).
         if (session === null && request.predecessor === 0 && isReadOnly(request))
           this.#reads.serve(request, requester);
         else this.#write(request, session, requester);
@@ -118,7 +119,7 @@ export class NativeDispatcher {
     }
   }
 
-  /** `hasSpare`: the disk has room for what may go. */
+  /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
   tick(nowMs: number, hasSpare: boolean): void {
     this.#reads.tick(nowMs, hasSpare);
   }
@@ -171,9 +172,9 @@ export class NativeDispatcher {
     );
   }
 
-  /** What the protocol's own checks could not see of a command that must not be proposed (C6). */
+  /** Runs the checks that the decoder cannot, so that an invalid command is never proposed (C6). */
   #refusalOf(request: WriteRequest, command: Command, session: SessionPlace | null): RequestRefusal | null {
-    // The decoder has judged these in full.
+    // The decoder has already validated these completely.
     if (request.op === Op.put || request.op === Op.delete) return null;
     const need = session === null ? needOfSession(request) : null;
     if (need !== null) return invalid(need);
@@ -190,8 +191,8 @@ export class NativeDispatcher {
 }
 
 /**
- * The keys of a route to a group that is not there could be neither read nor written. It is refused here and not where the entry is
- * applied, since logs that hold such a change must give the results that they always gave (F1).
+ * Rejects a route to an unknown group, whose keys could be neither read nor written. The state machine cannot do this
+ * check, because existing logs with such a change must still produce the same results (F1).
  */
 function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
   const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);

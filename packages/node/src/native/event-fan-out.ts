@@ -1,13 +1,13 @@
 import { WATCH_ID_BYTES, encodeWatchEvents, eventsFrameBytes } from "@raftkv/protocol";
 import type { EncodedEvent, PackedFrame } from "@raftkv/protocol";
 
-/** A run of events, and the watches that get exactly that run. */
+/** A sequence of events, and the watches that receive exactly that sequence. */
 interface Delivery {
   readonly events: readonly EncodedEvent[];
   readonly eventBytes: number;
   readonly moreOfRevision: boolean;
   readonly watchIds: number[];
-  /** Its position among the deliveries. */
+  /** The delivery's index in `#deliveries`. */
   readonly place: number;
 }
 
@@ -17,12 +17,14 @@ interface Delivery {
  */
 export class EventFanOut {
   readonly #frameBytes: number;
-  /** Whether the client takes frames for several watches. */
+  /** Whether the client accepts frames that are addressed to several watches. */
   isShared = false;
   #deliveries: Delivery[] = [];
   /** The latest delivery that begins with each event. */
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /** The position of each watch's latest delivery. A watch joins no earlier one, so that its events stay in order (F6). */
+  /**
+   * The index of each watch's latest delivery. A watch never joins an earlier one, so its events stay in order (F6).
+   */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 
@@ -59,7 +61,7 @@ export class EventFanOut {
     this.#lastOf.set(watchId, place);
   }
 
-  /** Encodes all deliveries as frames, and forgets them. */
+  /** Encodes the pending deliveries as frames, and clears them. */
   take(): readonly PackedFrame[] {
     const deliveries = this.#deliveries;
     this.#deliveries = [];

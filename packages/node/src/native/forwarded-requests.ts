@@ -18,7 +18,7 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
 
 /** Returns the function that serves the frames of native requests that members forward to the leader. */
 export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
-  // The read path queues by requester, so each user of a member keeps the same one.
+  // The read path queues reads per requester, so each pair of member and user keeps one requester.
   const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();
   return (frame, member, user) => {
     const byUser = requesters.get(member) ?? new Map<number, Requester & NativeSink>();

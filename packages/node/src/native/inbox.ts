@@ -7,10 +7,12 @@ import type { Throttled } from "../service/scheduling/request-throttle.js";
 import { isBulkWrite } from "./kept-requests.js";
 import { withTimeLeft } from "../service/time-left.js";
 
-/** A refusal costs more than a request and is of no use to anybody, so the throttle counts it as so many requests. */
+/**
+ * An invalid request costs more than a valid one and does no useful work, so the throttle counts it this many times.
+ */
 const REFUSED_WEIGHT = 8;
 
-/** A frame this large keeps log and store of all nodes busy for some milliseconds, so it goes through the throttle. */
+/** A frame of this size occupies every node's log and store for milliseconds, so it goes through the throttle. */
 const LARGE_FRAME_BYTES = 128 * 1024;
 
 const TOO_LATE: RequestRefusal = {
@@ -23,31 +25,32 @@ export interface InboxOptions {
   readonly limits: Limits;
   readonly scheduler: RequestScheduler;
   /**
-   * Exactly one answer follows, now or later; `sent` tells of it. The request has the deadline that its wait has left.
-   * `pinsFrame`: its bytes are views of a large frame, which it might keep alive long after the others there are answered.
+   * Serves a request, whose deadline has been reduced by its time in the queue. Each request gets exactly one reply,
+   * which is reported through `sent`. `pinsFrame` is true if the request holds views of a large frame, which it could
+   * keep alive long after the frame's other requests are answered.
    */
   readonly serve: (request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean) => void;
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
-  /** Whether anything waits: then the socket is not to be read on. */
+  /** Reports whether requests are queued. The connection stops reading its socket while they are. */
   readonly onFull: (isFull: boolean) => void;
-  /** The throttle wakes this connection, which then calls `goOn` of the inbox. */
+  /** The connection that the throttle wakes. It then calls the inbox's `goOn`. */
   readonly owner: Throttled;
 }
 
-/** A frame of which not all requests were begun. */
+/** A decoded frame whose requests have not all been started. */
 interface Begun {
   readonly session: SessionPlace | null;
   readonly requests: readonly ClientRequest[];
-  /** They come behind the requests. */
+  /** The frame's invalid requests, which are refused after the valid ones have started. */
   readonly refused: readonly RefusedRequest[];
   readonly cameMs: number;
-  /** Of the frame, for each of its requests. */
+  /** The frame's size divided by its number of requests. */
   readonly bytesEach: number;
   readonly pinsFrame: boolean;
   next: number;
 }
 
-/** Holds one client's requests in their order, and begins them as far as its share of the node goes. */
+/** Queues one client's requests, and starts them in order as the client's share of the node allows. */
 export class Inbox {
   readonly #options: InboxOptions;
   readonly #window: RequestWindow;
@@ -60,27 +63,27 @@ export class Inbox {
     this.#window = options.scheduler.window();
   }
 
-  /** @throws {ProtocolError} the connection must be cut. */
+  /** @throws {ProtocolError} if a frame is malformed. The caller must then close the connection. */
   add(bytes: Buffer): void {
     this.#frames.push({ bytes, cameMs: performance.now() });
     this.goOn();
   }
 
-  /** So many answers were sent. @throws {ProtocolError} what waited is no frame. */
+  /** Reports that `answers` replies were sent. @throws {ProtocolError} if a queued frame is malformed. */
   sent(answers: number): void {
     this.#window.ended(answers);
     if (this.#isFull) this.goOn();
     else this.#window.noMore();
   }
 
-  /** What waits is never begun. */
+  /** Discards the queued requests. */
   close(): void {
     this.#frames = [];
     this.#begun = null;
     this.#window.close(this.#options.owner);
   }
 
-  /** Begins what it may. @throws {ProtocolError} what waited is no frame. */
+  /** Starts as many requests as the window allows. @throws {ProtocolError} if a queued frame is malformed. */
   goOn(): void {
     while (this.#window.hasRoom) {
       if (this.#begun !== null) {
@@ -107,7 +110,7 @@ export class Inbox {
     this.#window.frameCame(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    // The writes of a frame are answered together, so a frame of nothing else is not kept for one of them.
+    // The writes of a frame are answered together, so a frame with only writes is never pinned by one of them.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
     this.#begun = { requests, refused, session, cameMs, bytesEach, pinsFrame, next: 0 };

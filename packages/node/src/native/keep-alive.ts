@@ -3,27 +3,27 @@ import type { Socket } from "node:net";
 import { LinkProgress } from "@raftkv/protocol";
 import type { WebSocket } from "ws";
 
-/** Of a client's ping or pong: kind, length and mask (RFC 6455, 5.2). */
+/** The header size of a client's ping or pong: opcode, length and mask (RFC 6455, 5.2). */
 const CONTROL_HEAD_BYTES = 6;
-/** Pings between two looks, and pongs that answer none; a client needs one now and then. */
+/** The limit on pings and unsolicited pongs between two liveness checks. A normal client sends very few. */
 const PINGS_MAX = 100;
 
 /**
- * Whether a client is still there. One that is gone without a word looks like one that has nothing to ask: pings and pongs tell them apart,
- * and they come between requests, and between the parts of one. So they are counted here, beside all that the client says.
+ * Detects dead clients with pings, because a client that vanished looks the same as an idle one. Pings and pongs can
+ * arrive between the fragments of a message, so their bytes are tracked to measure incomplete messages correctly.
  */
 export class KeepAlive {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #progress = new LinkProgress();
   #heardAtMs = performance.now();
-  /** `bytesRead` of the socket when the last message was whole, without what pings and pongs took since. */
+  /** The socket's `bytesRead` at the end of the last complete message, plus the bytes of later pings and pongs. */
   #readAtMessage = 0;
-  /** Since the last look, with the pongs that answer none. */
+  /** The number of pings and unsolicited pongs since the last liveness check. */
   #pings = 0;
-  /** Pings of ours that have no answer yet. */
+  /** The number of pings sent by this node that are still unanswered. */
   #asked = 0;
-  /** The last ping that waits for its answer. */
+  /** The payload of the client's latest unanswered ping. */
   #ping: Buffer | null = null;
 
   constructor(webSocket: WebSocket, socket: Socket) {
@@ -31,18 +31,18 @@ export class KeepAlive {
     this.#socket = socket;
   }
 
-  /** What was read of a message that is not whole, about. */
+  /** The approximate number of bytes received of an incomplete message. */
   get partialBytes(): number {
     return Math.max(0, this.#socket.bytesRead - this.#readAtMessage);
   }
 
-  /** A message is whole. */
+  /** Records that a complete message has arrived. */
   heardMessage(): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage = this.#socket.bytesRead;
   }
 
-  /** False: they come without end, and nobody asked. */
+  /** Returns false if the client has sent too many unsolicited pongs. */
   heardPong(data: Buffer): boolean {
     if (this.#asked === 0) return this.#heardUnasked(data);
     this.#asked -= 1;
@@ -50,30 +50,34 @@ export class KeepAlive {
     return true;
   }
 
-  /** False: it pings without end. Else `answerPing` is to follow. */
+  /** Returns false if the client has sent too many pings. Otherwise the caller must call `answerPing` later. */
   heardPing(data: Buffer): boolean {
     this.#ping = data;
     return this.#heardUnasked(data);
   }
 
-  /** The last one alone, if there is one. */
+  /** Answers only the latest ping, if there is one. */
   answerPing(): void {
     if (this.#ping !== null) this.#webSocket.pong(this.#ping);
     this.#ping = null;
   }
 
-  /** Another look: from here on it may send as many again. */
+  /** Resets the ping count. Called at each liveness check. */
   allowPings(): void {
     this.#pings = 0;
   }
 
-  /** It is we who do not listen. Nor are its pings answered, so this shows that the node is there. */
+  /**
+   * Called while the node has paused the socket and cannot answer pings. Sends a pong to show that the node is alive.
+   */
   notListening(nowMs: number): void {
     this.#heardAtMs = nowMs;
     this.#webSocket.pong();
   }
 
-  /** Why it is taken for gone; null: it is not. Who has been silent for half as long is asked. */
+  /**
+   * Returns the reason to drop the client, or null. Pings the client once it has been silent for half of `silenceMs`.
+   */
   silence(
     nowMs: number,
     wasAsleep: boolean,
@@ -86,7 +90,7 @@ export class KeepAlive {
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
     if (silentMs * 2 < silenceMs) return null;
-    // Behind a slow link the ping waits for all that was sent before it.
+    // On a slow link a ping would queue behind earlier data, so progress in sending counts as a sign of life.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;
     else {
       this.#asked += 1;
@@ -101,7 +105,9 @@ export class KeepAlive {
     return this.#pings <= PINGS_MAX;
   }
 
-  /** A frame that is whole, be it in the middle of a message: a client that is idle for weeks answers many pings. */
+  /**
+   * Records a ping or pong. Its bytes are excluded from `partialBytes`, where they would add up on an idle connection.
+   */
   #heardWhole(data: Buffer): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage += CONTROL_HEAD_BYTES + data.length;

@@ -4,24 +4,24 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { overloaded } from "../base/refusals.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
 
-/** Tells the writes that come in bulk. Their permits count them (C2), and they are copied if they have to wait for one. */
+/** Returns true for high-volume writes. The write budget accounts for them (C2) and copies them if they must wait. */
 export function isBulkWrite(request: ClientRequest): boolean {
   const { op } = request;
   if (op === Op.txn) return !isReadOnly(request);
   return op === Op.put || op === Op.append || op === Op.delete || op === Op.increment;
 }
 
-/** Parts one client's requests from the large frames that they came in, and counts them until they are answered (C7). */
+/** Copies a client's requests out of large frames, and accounts for their memory until they are answered (C7). */
 export class KeptRequests {
   readonly #account: KeptAccount;
-  /** A client may give several requests one number. */
+  /** The sizes of the kept requests. A client may use the same id for several requests. */
   readonly #byId = new Map<number, number[]>();
 
   constructor(account: KeptAccount) {
     this.#account = account;
   }
 
-  /** Null: the request is kept, and `answered` must follow. */
+  /** Returns a refusal if there is no room. Otherwise the caller must call `answered` once the request is answered. */
   keep(request: ClientRequest): RequestRefusal | null {
     const bytes = detach(request);
     if (isBulkWrite(request)) return null;
@@ -48,7 +48,7 @@ export class KeptRequests {
   }
 }
 
-/** Replaces every view in a decoded request by a copy, whatever its operation. Returns the sum of their lengths. */
+/** Replaces every buffer view in a decoded request with a copy. Returns the total size of the copies. */
 function detach(part: object): number {
   const fields = part as Record<string, unknown>;
   let bytes = 0;

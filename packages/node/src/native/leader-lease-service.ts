@@ -9,7 +9,7 @@ import type { MemberServiceOptions } from "./member-service.js";
 import type { ServingGroup } from "../group/serving.js";
 import { expiryOf } from "../service/time-left.js";
 
-/** What operators ask about the leases by which the leader answers reads (R19). Witnesses answer as well: the log has it all. */
+/** Shows and changes the leader lease settings (R19). They are stored in the log, so a witness can serve them too. */
 export class LeaderLeaseService {
   readonly #options: MemberServiceOptions;
 
@@ -41,7 +41,7 @@ export class LeaderLeaseService {
   }
 }
 
-/** The leader knows what is left of its lease; that it leads, a majority says now. */
+/** Only the leader knows the time left on its lease. A majority must first confirm that it still leads. */
 function show(
   requestId: number,
   expiresAtMs: number,
@@ -60,7 +60,7 @@ function show(
     });
 }
 
-/** With this leader's own election timeout. A member with a shorter one keeps the leader for that long all the same (R19). */
+/** Derives the lease from this leader's election timeout. Members with a shorter timeout still honor it (R19). */
 function leaseOf(
   { electionTimeoutMs, heartbeatMs }: Pace,
   marginPercent: number,

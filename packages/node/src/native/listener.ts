@@ -21,7 +21,7 @@ export interface NativeListenerOptions {
   readonly traffic: ClientTraffic;
 }
 
-/** Accepts the native protocol's WebSocket connections, and sends their replies once a turn. */
+/** Accepts the native protocol's WebSocket connections, and sends their replies once per event-loop turn. */
 export class NativeListener implements UpgradeHandler {
   readonly #address: ClientAddress;
   readonly #sockets: WebSocketServer;
@@ -79,7 +79,7 @@ export class NativeListener implements UpgradeHandler {
     for (const connection of this.#greeted) connection.tellMembers(notice);
   }
 
-  /** Sends the pending replies now, ahead of whatever else this turn still has to do. */
+  /** Sends the pending replies now, without waiting for the end of the turn. */
   flush(): void {
     this.#flushScheduled = false;
     const connections = this.#toFlush;

@@ -18,11 +18,11 @@ export type MemberRequest = MemberListRequest | MemberChangeRequest | LeaderTran
 export interface MemberServiceOptions {
   readonly requestTimeoutMs: number;
   readonly serving: () => ServingGroup | null;
-  /** Why nothing serves now. */
+  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
 }
 
-/** What operators ask about the members and the leader. Witnesses answer as well: nothing of it is in the store. */
+/** Serves requests about membership and leadership. They do not use the store, so a witness can serve them too. */
 export class MemberService {
   readonly #options: MemberServiceOptions;
 
@@ -62,7 +62,7 @@ export class MemberService {
         done: (_leader, members) => answer(members),
         refused: (refusal) => requester.refused(requestId, refusal),
       });
-    // The leader alone knows who is alive, and how far each is; that it leads, a majority says now.
+    // Only the leader knows each member's liveness and progress. A majority must first confirm that it still leads.
     const refused = (isLate = false): void =>
       requester.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
     if (!group.leads) refused();

@@ -6,22 +6,25 @@ import type { Requester } from "./requester.js";
 import { readableData } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 
-/** Timestamps below this lie before 1973. Counted in seconds, they reach beyond the year 5000. */
+/** A smaller timestamp is before 1973 in milliseconds, so it is probably in seconds (which covers the year 5000). */
 const SECONDS_LIKELY_BELOW = 1e11;
-/** A connection is warned once for each stream, and of this many streams. */
+/** A connection gets one warning per stream, for at most this many streams. */
 const WARNINGS_MAX = 100;
 
-/** Warns a client whose records are older than their stream keeps. They are not refused, since a program may fill in the past on purpose. */
+/**
+ * Warns a client that appends records older than their stream's retention period. The records are accepted, because the
+ * client may be backfilling on purpose.
+ */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
-  /** The ids of the streams that a connection was warned of. */
+  /** The ids of the streams that each connection has been warned about. */
   readonly #warned = new WeakMap<Requester, Set<number>>();
 
   constructor(serving: () => ServingGroup | null) {
     this.#serving = serving;
   }
 
-  /** Returns where the answer of the command is to go. The warning leaves before the answer. */
+  /** Returns the receiver of the command's result, which sends any warning before the reply. */
   originFor(command: Command, requester: Requester): WriteOrigin {
     if (!isDated(command)) return requester;
     return {
@@ -44,7 +47,7 @@ export class OldRecords {
     const data = readableData(this.#serving());
     const stream = data?.machine.streams.info(name) ?? null;
     if (data === null || stream === null || stream.keepMs === 0 || timestampMs === null) return;
-    // Timestamps never fall, so a record behind newer ones has got their time.
+    // A stream's timestamps never decrease, so an old record appended after newer ones takes their timestamp.
     if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
     const warned = this.#warned.get(requester) ?? new Set();
     if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;
@@ -56,7 +59,7 @@ export class OldRecords {
   }
 }
 
-/** Whether a command appends records that bring a timestamp of their own. */
+/** Returns true if the command appends records with an explicit timestamp. */
 function isDated(command: Command | Op): boolean {
   if (command.kind === "append") return command.timestampMs !== null;
   return command.kind === "txn" && (command.then.some(isDated) || command.else.some(isDated));

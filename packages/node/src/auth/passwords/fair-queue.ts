@@ -2,23 +2,23 @@ import { isIPv6 } from "node:net";
 
 export interface Queued {
   readonly address: string;
-  /** Its connection has sent a wrong password, or has another one waiting. */
+  /** True if the connection has sent a wrong password before, or already has a login in the queue. */
   readonly isSuspect?: boolean;
-  /** The name that it logs in with. */
+  /** The user name of the login. */
   readonly name: string;
 }
 
-/** A branch either forks or ends in a line of items. One without items is removed. */
+/** A node of the queue's tree. Inner nodes have `forks`, and leaves have a `line` of items. Empty nodes are removed. */
 class Branch<Item> {
   size = 0;
-  /** The first has the turn. */
+  /** The children in round-robin order. The first is served next. */
   readonly forks = new Map<string, Branch<Item>>();
   line: Item[] = [];
 }
 
 /**
- * Addresses take turns; within an address, suspect connections and the others; within those, the names. So whoever guesses passwords delays
- * another address by one check, and its own by about one for each new connection that it opens (A7).
+ * A round-robin queue with three levels: client address, then suspect or not, then user name. A password guesser
+ * therefore delays other addresses by one check, and its own address by about one check per new connection (A7).
  */
 export class FairQueue<Item extends Queued> {
   readonly #sizeMax: number;
@@ -28,7 +28,7 @@ export class FairQueue<Item extends Queued> {
     this.#sizeMax = sizeMax;
   }
 
-  /** When it is full, the newest item of the longest line makes room and is returned; that may be this one. */
+  /** Adds an item. If the queue is full, evicts and returns the newest item of the longest line, possibly `item`. */
   add(item: Item): Item | null {
     const path = pathOf(item);
     let branch = this.#root;
@@ -49,14 +49,14 @@ export class FairQueue<Item extends Queued> {
     return this.#taken(branch.line.pop());
   }
 
-  /** Takes the item whose turn it is. Its line keeps the turn until `passTurn`. */
+  /** Removes and returns the next item. Its line stays at the front until `passTurn` is called. */
   take(): Item | null {
     let branch = this.#root;
     while (branch.forks.size > 0) branch = branch.forks.values().next().value as Branch<Item>;
     return this.#taken(branch.line.shift());
   }
 
-  /** Sends an item's branches to the back. */
+  /** Moves the item's branches to the back of the round-robin order. */
   passTurn(item: Item): void {
     let { forks } = this.#root;
     for (const key of pathOf(item)) {
@@ -81,7 +81,7 @@ export class FairQueue<Item extends Queued> {
     return removed;
   }
 
-  /** Counts an item out that has left its line. */
+  /** Updates the branch sizes after an item has been removed from its line. */
   #taken(item: Item | undefined): Item | null {
     if (item === undefined) return null;
     let branch = this.#root;
@@ -100,7 +100,7 @@ function pathOf({ address, isSuspect, name }: Queued): readonly string[] {
   return [networkOf(address), isSuspect === true ? "suspect" : "other", name];
 }
 
-/** One host usually has a whole /64 of IPv6, so that counts as one address. */
+/** A host usually controls a whole IPv6 /64, so the /64 counts as one address. */
 function networkOf(address: string): string {
   if (address.includes(".") || !isIPv6(address)) return address;
   const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter(Boolean));

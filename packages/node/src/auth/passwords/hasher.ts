@@ -1,23 +1,26 @@
 import { Worker } from "node:worker_threads";
 
-/** Hashes one password at a time in a thread of its own. Node's `scrypt` would use the pool in which the log's syncs wait (A7). */
+/**
+ * Hashes one password at a time in a worker thread. Node's asynchronous `scrypt` would occupy the thread pool that the
+ * log's syncs need (A7).
+ */
 export class Hasher {
   readonly #priority: "normal" | "yielding";
-  /** Started at the first password, and again after it has failed. */
+  /** The worker starts on first use, and is restarted after a failure. */
   #worker: Worker | null = null;
   #waiting: { resolve: (hash: string) => void; reject: (error: unknown) => void } | null = null;
 
-  /** A yielding thread gives way to the node's other work, and so is slow on a busy machine. */
+  /** A "yielding" worker runs at low priority, so it is slow on a busy machine. */
   constructor(priority: "normal" | "yielding") {
     this.#priority = priority;
   }
 
-  /** See `hashWith`. The next call must wait for this one. */
+  /** Runs `hashWith` in the worker. Calls must not overlap. */
   hash(setting: string, password: Uint8Array): Promise<string> {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       this.#worker ??= this.#start();
-      // A view would take the whole frame along.
+      // Posting a view would copy the whole underlying frame.
       const own = Uint8Array.from(password);
       this.#worker.postMessage({ setting, password: own }, [own.buffer]);
     });

@@ -15,11 +15,13 @@ import {
   workOf,
 } from "./scrypt.js";
 
-/** After a wrong password the thread rests three times as long as it worked, so that guessing never gets a whole core. */
+/**
+ * After a wrong password, the queue pauses for this multiple of the hashing time, so guessing cannot use a whole core.
+ */
 const REST_FACTOR = 3;
-/** Right passwords wait during the rest too, so a dear hash or a busy machine does not stretch it beyond this. */
+/** The pause also delays correct passwords, so it is capped for expensive hashes and busy machines. */
 const REST_MS_MAX = 300;
-/** So many wrong passwords, each within this time of the last, are guesses. Hashing gives way to the node's other work while they go on. */
+/** Hashing drops to low priority after this many wrong passwords in a row, each within `GUESSING_MS` of the last. */
 const GUESSES_MIN = 5;
 const GUESSING_MS = 1_000;
 const SWEEP_MS = 250;
@@ -37,15 +39,15 @@ export interface PasswordsOptions {
 }
 
 export interface Asking extends Queued {
-  /** The same object for all logins of one connection. */
+  /** Identifies the connection: all its logins pass the same object. */
   readonly connection?: object;
   readonly isWanted: () => boolean;
 }
 
-/** A password as a login brings it. */
+/** The password of a login attempt. */
 export interface Attempt {
   readonly password: Uint8Array;
-  /** Through etcd's API, 0.2.0 hashed U+FFFD in the place of whatever was no UTF-8. This is that form, if it differs. */
+  /** The password with invalid UTF-8 replaced by U+FFFD, as 0.2.0 hashed it for etcd's API. Null if identical. */
   readonly legacyForm: Uint8Array | null;
 }
 
@@ -54,21 +56,21 @@ interface Job extends Asking {
   readonly refuse: (refusal: RequestRefusal) => void;
 }
 
-/** Checks and hashes passwords, one after the other and fairly (A7). */
+/** Checks and hashes passwords one at a time, in a fair order (A7). */
 export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
-  /** A thread cannot get its priority back, so this is a second one. */
+  /** A thread cannot raise its priority again, so low-priority hashing has a separate worker. */
   readonly #yielding: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
-   * A keyed digest of each password that was right, so that hundreds of clients of one user cost one scrypt. It is looked at only in a login's
-   * turn: any sooner, it would tell a guesser at once whether a guess is right.
+   * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. The
+   * cache is checked only when a login reaches the front of the queue. Checking earlier would bypass the rate limit.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
   /** Connections that have sent a wrong password. */
   readonly #mistaken = new WeakSet<object>();
-  /** Connections with a password that waits among those of the unsuspected. */
+  /** Connections that currently have a login queued as non-suspect. */
   readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
   readonly #dearest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
@@ -87,7 +89,7 @@ export class Passwords {
     this.#queue = new FairQueue(waitingMax);
   }
 
-  /** Resolves with null if name or password is wrong. `users` is asked in the login's turn. */
+  /** Resolves with null if the name or password is wrong. `users` is called when the login leaves the queue. */
   async check(
     asking: Asking,
     attempt: Attempt,
@@ -124,9 +126,9 @@ export class Passwords {
   async #check(name: string, { password, legacyForm }: Attempt, users: UsersView): Promise<User | null> {
     const user = users.named(name);
     const own = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
-    // While authentication is off anybody may list the users, so there is nothing to hide.
+    // While authentication is off, any client can list the users, so timing need not hide which ones exist.
     if (own === null && !users.enabled) return null;
-    // Version 0.2.0 may have stored the hash of an empty password, which must open nothing.
+    // Version 0.2.0 could store the hash of an empty password. An empty password must never match.
     const forms = [password, legacyForm]
       .filter((form) => form !== null)
       .filter((form) => !isEmptyPassword(form));
@@ -148,7 +150,7 @@ export class Passwords {
     return null;
   }
 
-  /** Unlike scrypt, this takes the password as HMAC's message, so every byte counts. */
+  /** The password is HMAC's message here, not its key as in scrypt, so trailing zero bytes are significant. */
   #digestOf(password: Uint8Array): Buffer {
     return createHmac("sha256", this.#digestKey).update(password).digest();
   }
@@ -160,7 +162,10 @@ export class Passwords {
     this.#lastWrongMs = nowMs;
   }
 
-  /** Every failed login costs what the dearest stored hash does. Otherwise its time would give away the users with other hashes (A7). */
+  /**
+   * Returns the most expensive stored hash. Every failed login takes that long, because timing would otherwise reveal
+   * the users whose hashes have a different cost (A7).
+   */
   #standIn(users: UsersView): string {
     const known = this.#dearest.get(users);
     if (known !== undefined && known.changes === users.changes) return known.hash;

@@ -1,15 +1,15 @@
-// The thread in which passwords are hashed.
+// The worker thread that hashes passwords.
 import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { hashWith } from "./scrypt.js";
 
-// On Linux a nice value belongs to the calling thread (setpriority(2), BUGS). Elsewhere it would slow the whole node.
+// On Linux the nice value is per thread (setpriority(2), BUGS). On other systems it would slow the whole node.
 const { PRIORITY_BELOW_NORMAL } = constants.priority;
 try {
   if (workerData === "yielding" && process.platform === "linux" && getPriority() < PRIORITY_BELOW_NORMAL)
     setPriority(PRIORITY_BELOW_NORMAL);
 } catch {
-  // A service's filter of system calls may forbid it. The pauses between wrong passwords still protect the node.
+  // A seccomp filter may forbid the call. The pauses after wrong passwords still protect the node.
 }
 
 parentPort?.on("message", ({ setting, password }: { setting: string; password: Uint8Array }) => {

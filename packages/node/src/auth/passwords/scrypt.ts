@@ -1,9 +1,10 @@
-// A hash is text in the PHC string format: $scrypt$ln=15,r=8,p=3$SALT$KEY. It carries its parameters, so every version verifies every hash.
+// Hashes use the PHC string format, $scrypt$ln=15,r=8,p=3$SALT$KEY. Each hash includes its parameters, so any version
+// can verify it.
 import { randomBytes, scryptSync } from "node:crypto";
 import type { Secret } from "@raftkv/fsm";
 
 const HASH = /^\$scrypt\$ln=(\d+),r=(\d+),p=(\d+)\$([^$]+)\$/;
-/** A salt has this many random bytes and then the password's `paddingMark`. Salts of 0.2.0 lack the mark. */
+/** A salt is this many random bytes followed by the password's `paddingMark`. Salts from 0.2.0 lack the mark. */
 const RANDOM_BYTES = 16;
 const KEY_BYTES = 32;
 const HMAC_BLOCK_BYTES = 64;
@@ -16,18 +17,21 @@ interface Setting {
   readonly salt: Buffer;
 }
 
-/** Zero bytes alone count as empty, because scrypt gives them the key of the empty password. */
+/** A password of only zero bytes counts as empty, because scrypt derives the same key for both. */
 export function isEmptyPassword(password: Uint8Array): boolean {
   return password.every((byte) => byte === 0);
 }
 
-/** Makes the beginning of a hash, with a new salt. From a cost of 15 on, `p` is what OWASP's Password Storage Cheat Sheet asks for. */
+/**
+ * Returns a setting: the parameters and a new salt. For costs of 15 and up, `p` follows OWASP's Password Storage Cheat
+ * Sheet.
+ */
 export function newSetting(cost: number): string {
   const p = cost <= 15 ? 3 : cost === 16 ? 2 : 1;
   return format({ ln: cost, r: 8, p, salt: randomBytes(RANDOM_BYTES + 1) });
 }
 
-/** Hashes a password with the parameters and the salt of a setting or of another hash. It blocks its thread. */
+/** Hashes a password with the parameters and salt of a setting or an existing hash. Blocks the calling thread. */
 export function hashWith(setting: string, password: Uint8Array): string {
   const { ln, r, p, salt } = parse(setting);
   if (salt.length > RANDOM_BYTES) salt[RANDOM_BYTES] = paddingMark(password);
@@ -47,21 +51,21 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/** Returns a setting that takes about as long as `dear` takes longer than `cheap`, or null if they take about the same. */
+/** Returns a setting whose hashing time is about that of `dear` minus that of `cheap`, or null if that is near zero. */
 export function settingForDifference(dear: string, cheap: string): string | null {
   const setting = parse(dear);
   const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(dear)));
   return p > 0 ? format({ ...setting, p }) : null;
 }
 
-/** An empty hash is that of a user without a password. */
+/** An empty hash means that the user has no password. */
 export function newSecret(hash: string): Secret {
   return { hash: Buffer.from(hash), key: randomBytes(KEY_BYTES) };
 }
 
 /**
- * scrypt uses the password as a key of HMAC, which pads a short key with zero bytes and replaces a long one by its digest (RFC 2104 §2).
- * So "pw" and "pw\0" give the same key. This byte tells such passwords apart.
+ * scrypt uses the password as an HMAC key. HMAC pads a short key with zero bytes and replaces a long key with its
+ * digest (RFC 2104 §2), so "pw" and "pw\0" would hash alike. The returned byte distinguishes such passwords.
  */
 function paddingMark(password: Uint8Array): number {
   if (password.length > HMAC_BLOCK_BYTES) return LONGER_THAN_A_BLOCK;
