@@ -1,7 +1,6 @@
 import { HOUR_MS } from "./knob.js";
 import type { Knob } from "./knob.js";
 
-/** These settings concern logins and users. */
 export const AUTH_KNOBS = {
   passwordCost: {
     default: 15,

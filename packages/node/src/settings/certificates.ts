@@ -7,41 +7,41 @@ import type { SecureContext, SecureContextOptions } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
 import { ConfigurationError } from "./settings.js";
 
-/** A file as whoever started the node has named it. */
+/** A file, and the setting that named it. */
 export interface NamedFile {
-  /** The flag, the variable, or the place in a file of settings. */
+  /** The flag, variable or config file location. */
   readonly setting: string;
-  /** Absolute. */
+  /** An absolute path. */
   readonly path: string;
 }
 
-/** Where the certificates of one address are. */
+/** The TLS files for one of the node's addresses. */
 export interface CertificateFiles {
-  /** Who connects there. */
+  /** The kind of party that connects to this address. */
   readonly who: "clients" | "members";
   readonly cert: NamedFile;
   readonly key: NamedFile;
-  /** Of whom they must show a certificate; null: they need not have one. */
+  /** The CA that must have signed the other side's certificate, or null if no certificate is required. */
   readonly ca: NamedFile | null;
 }
 
-/** What the files held when they were read. */
+/** The loaded contents of `CertificateFiles`. */
 export interface Certificates {
   readonly certificate: X509Certificate;
-  /** The one form in which they are handed to Node.js: for servers, and for the context. */
+  /** The TLS options, shared by the servers and by `context`. */
   readonly contextOptions: SecureContextOptions;
-  /** For connections to others. */
+  /** The context for outgoing connections. */
   readonly context: SecureContext;
 }
 
-/** Extended key usages (RFC 5280, 4.2.1.12). A certificate that names none may be used for everything. */
+/** Extended key usages (RFC 5280, 4.2.1.12). A certificate that lists none may be used for any purpose. */
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
-/** Why a file cannot be read, where waiting does not help. One that is missing may be mounted or fetched a moment later. */
+/** The read errors that waiting will not fix. A missing file, by contrast, may be mounted or fetched shortly. */
 const LASTING_FAULTS = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG"]);
 
-/** @throws {ConfigurationError} names the setting, the file, and what it must be. */
+/** @throws {ConfigurationError} with the setting, the file and the problem. */
 export function readCertificates({ ca, cert, key, who }: CertificateFiles): Certificates {
   const certPem = certificatesIn(cert);
   const keyPem = read(key);
@@ -54,15 +54,15 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
     key: keyPem,
     ...(ca === null ? {} : { ca: certificatesIn(ca) }),
     minVersion: "TLSv1.2",
-    // Without tickets nobody resumes a session: whoever connects is looked at by the CA that holds now, and Node.js takes one that
-    // resumes without a certificate for trusted. Connections last long, so there is nothing to be saved. Nor may another certificate take
-    // the place of the one that was looked at, as TLS 1.2 has it and Node.js allows.
+    // Session tickets are disabled so that every connection is verified against the current CA. Node.js would treat a
+    // resumed session without a certificate as trusted, and long-lived connections gain little from resumption.
+    // Renegotiation is disabled because TLS 1.2 would let it replace the verified certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
   return { certificate, contextOptions, context: contextOf(cert, contextOptions) };
 }
 
-/** What keeps nobody from starting, and others from connecting: to be told to whoever runs the node. */
+/** Returns warnings about certificate problems that let the node start but make others refuse to connect. */
 export function remarksOn(
   { cert, who }: CertificateFiles,
   { certificate }: Certificates,
@@ -78,7 +78,7 @@ export function remarksOn(
   return remarks;
 }
 
-/** Those of members are, and those of clients need not be. */
+/** Checks for the serverAuth usage, which members' certificates have and clients' certificates may lack. */
 export function isForServers(certificate: X509Certificate): boolean {
   return isFor(certificate, SERVER_AUTH);
 }
@@ -88,7 +88,7 @@ function isFor({ keyUsage }: X509Certificate, usage: string): boolean {
   return usages === undefined || usages.includes(usage);
 }
 
-/** In milliseconds since 1970. */
+/** Returns the expiry time in Unix milliseconds. */
 export function expiryOf({ validTo }: X509Certificate): number {
   return Date.parse(validTo);
 }
@@ -103,7 +103,7 @@ function read(file: NamedFile): Buffer {
     throw wrong(file, `a file that can be read, and that fails with ${code}`, { mayPass });
   }
   if (bytes.includes("-----BEGIN ")) return bytes;
-  // Whoever fetches a secret makes the file first, and fills it then.
+  // An empty file may be temporary, because tools that fetch secrets create the file before filling it.
   throw wrong(file, "a file in PEM, with a line -----BEGIN …", { mayPass: bytes.length === 0 });
 }
 
@@ -125,14 +125,14 @@ function privateKeyIn(file: NamedFile, pem: Buffer): KeyObject {
   }
 }
 
-/** Members show the same certificate to those that dial them and to those that they dial. */
+/** A member uses one certificate for incoming and outgoing connections, so it needs both usages. */
 function checkUsage(file: NamedFile, certificate: X509Certificate, who: CertificateFiles["who"]): void {
   if (isForServers(certificate) && (who === "clients" || isFor(certificate, CLIENT_AUTH))) return;
   const names = who === "clients" ? "serverAuth" : "serverAuth and clientAuth";
   throw wrong(file, `a certificate with ${names} in its extended key usage, or without that extension`);
 }
 
-/** OpenSSL has the last word, as on keys that are too short. */
+/** Creates the context. OpenSSL may still reject the files here, for example if the key is too short. */
 function contextOf(file: NamedFile, options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);

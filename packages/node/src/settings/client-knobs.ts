@@ -6,7 +6,7 @@ export const CLIENT_KNOBS = {
   maxFrameBytes: {
     default: 4 * MIB,
     min: 64 * KIB,
-    // One write may fill it, and the log takes 512 MiB at one time.
+    // A single write may fill a frame, and the log accepts at most 512 MiB at once.
     max: 384 * MIB,
     unit: "bytes",
     description: "largest frame that is taken from a client",
@@ -181,7 +181,7 @@ export const CLIENT_KNOBS = {
   maxLeaseKeys: {
     default: 100_000,
     min: 1,
-    // Ten times as many would pass Node's limit on the heap, at every replica and again after each start.
+    // Ten times as many would exceed Node's heap limit on every replica, and again after each restart.
     max: 1_000_000,
     unit: "count",
     description: "keys of one lease: they end in one entry, with about 500 bytes of heap for each",

@@ -9,31 +9,31 @@ import { ConfigurationError, flagOf, keyOf } from "./settings.js";
 import type { Given } from "./settings.js";
 
 const require = createRequire(import.meta.url);
-/** Loaded when there is a file to read: 30 ms of the start of every node that has none. */
+/** The YAML parser is loaded lazily, which saves 30 ms when a node starts without a config file. */
 const yaml = (): typeof Yaml => require("yaml") as typeof Yaml;
 
-/** A mistake may be this many letters away from what was meant. */
+/** The largest edit distance at which an unknown key is treated as a typo. */
 const TYPO_MAX = 3;
-/** No configuration is larger: so it is not one, and need not be read into memory. */
+/** A larger file cannot be a config file. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** Every key that a file may have -> the name in NodeOptions. */
+/** Maps each config file key to its name in `RawNodeOptions`. */
 const OPTION_OF_KEY: ReadonlyMap<string, string> = new Map(
   [...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map((option) => [keyOf(option), option]),
 );
 
-/** What a YAML file says: one map of the flags without their dashes, as in `tick-ms: 10`. */
+/** A YAML config file: one map whose keys are the flags without the leading dashes, as in `tick-ms: 10`. */
 export class ConfigFile {
   readonly #given = new Map<string, Given>();
 
-  /** @throws {ConfigurationError} names the file, the line, the key, and what is allowed. */
+  /** @throws {ConfigurationError} with the file, the line, the key and the allowed values. */
   constructor(flag: string, path: string) {
     const text = readText(flag, path);
     const lines = new (yaml().LineCounter)();
     const document = yaml().parseDocument(text, { lineCounter: lines, uniqueKeys: true, merge: false });
     const [problem] = document.errors;
     if (problem !== undefined) {
-      // Its first line says what is wrong; the others draw the place.
+      // Only the first line describes the problem. The others are a source excerpt.
       const what = problem.message.split("\n", 1)[0]?.replace(/:$/, "") ?? problem.code;
       throw new ConfigurationError(
         flag,
@@ -42,7 +42,7 @@ export class ConfigFile {
       );
     }
     const { contents } = document;
-    // An empty file, or one of comments, says nothing: that is allowed.
+    // A file that is empty or has only comments is valid.
     if (contents === null || (yaml().isScalar(contents) && contents.value === null)) return;
     if (!yaml().isMap(contents))
       throw new ConfigurationError(flag, path, 'one map in YAML, as in "tick-ms: 10"');
@@ -74,18 +74,18 @@ function readText(flag: string, path: string): string {
   }
   if (bytes.length > FILE_BYTES_MAX)
     throw new ConfigurationError(flag, path, `a file of at most ${FILE_BYTES_MAX} bytes`);
-  // Windows PowerShell writes UTF-16. YAML allows that, and a CR alone as a line's end; the parser knows of neither.
+  // YAML allows UTF-16, which Windows PowerShell writes, and a lone CR as a newline. The parser supports neither.
   const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
   return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
 }
 
-/** What is copied from a web page has spaces that YAML takes for letters, and that nobody sees. */
+/** Points out a no-break space, which often comes from a web page and which YAML does not treat as whitespace. */
 function oddSpaceIn(text: string): string {
   const line = text.split("\n").findIndex((content) => content.includes("\u00a0")) + 1;
   return line === 0 ? "" : `; line ${line} has a no-break space (U+00A0)`;
 }
 
-/** As it is written: `0x10` and `1e3` are refused later on as they would be behind a flag. */
+/** Returns a value's source text, so that `0x10` and `1e3` are rejected just as they would be in a flag. */
 function textOf(setting: string, option: string, value: unknown): string {
   if (option === "initialCluster" && yaml().isSeq(value)) {
     return value.items.map((item) => textOf(setting, "", item)).join(",");
@@ -102,7 +102,7 @@ function textOf(setting: string, option: string, value: unknown): string {
   return typeof value.value === "string" ? value.value : (value.source ?? String(value.value));
 }
 
-/** What was meant, if that can be guessed, and all that there is. */
+/** Lists the valid keys for an error message, starting with the likely intended key. */
 function allowedKeys(name: string): string {
   const keys = [...OPTION_OF_KEY.keys()];
   const asKey = name.replace(/^-+/, "").replaceAll("_", "-");
@@ -116,7 +116,7 @@ function nearest(name: string, keys: readonly string[]): string | null {
   return best !== undefined && best.far <= TYPO_MAX ? best.key : null;
 }
 
-/** Levenshtein's: letters to add, take away or change. */
+/** Returns the Levenshtein distance. */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 1; i <= a.length; i += 1) {
@@ -130,7 +130,7 @@ function distance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
-/** The file that `--config` or RAFTKV_CONFIG names; null when neither does. */
+/** Opens the file named by `--config` or RAFTKV_CONFIG, or returns null if neither is set. */
 export function openConfigFile(flag: string | undefined, variable: string | undefined): ConfigFile | null {
   const text = flag ?? variable ?? "";
   if (flag === undefined && text.trim() === "") return null;

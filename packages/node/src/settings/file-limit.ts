@@ -1,14 +1,11 @@
 import { readFileSync } from "node:fs";
 
-/** Of the log, the store and its caches, the other members, and what Node.js has open: LevelDB alone keeps up to 1,000. */
+/** The descriptors reserved for the log, the store, peers and Node.js itself. LevelDB alone uses up to 1,000. */
 const FILES_BESIDE = 1_500;
-/** A node with fewer would be of no use. */
+/** A limit is never scaled below this number, because the node would be useless. */
 const CONNECTIONS_MIN = 16;
 
-/**
- * Open files that this process may have; null where the system does not tell. Node.js raises its soft limit to the hard
- * one at its start.
- */
+/** Returns the open-file limit, or null if unknown. Node.js raises the soft limit to the hard limit at startup. */
 export function openFilesMax(limits: () => string = processLimits): number | null {
   let text: string;
   try {
@@ -20,22 +17,19 @@ export function openFilesMax(limits: () => string = processLimits): number | nul
   return soft === undefined ? null : Number(soft);
 }
 
-/** What strangers may have open, each connection being a file. */
+/** The limits on client connections, each of which uses a file descriptor. */
 export interface ConnectionLimits {
   readonly connections: number;
   readonly waitingConnections: number;
   readonly httpRequests: number;
 }
 
-/**
- * The same limits, or smaller ones in the same proportion: a node that strangers leave without a file for its log has to
- * end (W1).
- */
+/** Scales the limits down to fit the open-file limit. A node must exit if it cannot open a log file (W1). */
 export function withinFiles<T extends ConnectionLimits>(limits: T, filesMax: number | null): T {
   if (filesMax === null) return limits;
   const { connections, httpRequests, waitingConnections } = limits;
   const wanted = connections + waitingConnections + httpRequests;
-  // With few files in all, half of them.
+  // Under a low open-file limit, connections may use half of it.
   const room = Math.max(filesMax - FILES_BESIDE, filesMax >> 1);
   if (wanted <= room) return limits;
   const part = (count: number): number =>

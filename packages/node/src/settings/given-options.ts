@@ -7,7 +7,7 @@ import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./stream-knobs.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 
-/** The knobs that came after the first release. */
+/** The knobs that 0.1.0 does not have. */
 type LaterKnob =
   | keyof (typeof AUTH_KNOBS & typeof ETCD_KNOBS & typeof HTTP2_KNOBS & typeof STREAM_KNOBS)
   | "logExitWaitMs"
@@ -16,7 +16,7 @@ type LaterKnob =
   | "maxKeptBytes"
   | "walSpareSegments";
 
-/** A node's options as a program writes them out. One that was written for an earlier version lacks the later knobs. */
+/** The options that a program passes. Newer knobs are optional, so that older programs still compile. */
 export interface GivenNodeOptions
   extends Omit<NodeOptions, LaterKnob>, Partial<Pick<KnobValues, LaterKnob>> {}
 
@@ -29,7 +29,7 @@ const OPTION_NAMES = [
   "peerCertificates",
 ];
 
-/** Gives each knob that is missing its default, and warns of fields that are no options. */
+/** Fills in the defaults of missing knobs, and warns about unknown fields. */
 export function withDefaults(given: GivenNodeOptions): NodeOptions {
   warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];

@@ -5,18 +5,19 @@ import type { Environment, Given } from "./settings.js";
 import { UNSEEN, visible } from "../base/visible-text.js";
 import { holdsData } from "./holds-data.js";
 
-// Env files, units and YAML hand over what a shell would have taken away or replaced. Taken as it stands, such a path names
-// another directory, in which --init begins an empty cluster. Nor is it safe to guess what was meant: `"/data"` with its
-// quotes is a relative path, and its data may lie below any folder in which a node was ever started. So it is refused.
+// Env files, systemd units and YAML keep the quotes and variables that a shell would remove or expand. Taken literally,
+// such a path names the wrong directory, where --init would create an empty cluster. Guessing is not safe either:
+// `"/data"` with its quotes is a relative path, so its data could be under any directory in which a node was ever
+// started. Such paths are therefore rejected.
 
-/** What a path is read against. */
+/** The context in which a path is resolved. */
 export interface Surroundings {
-  /** Asked for relative paths only; the process's own when it is left out. */
+  /** The base for relative paths. It defaults to the process's working directory. */
   readonly cwd?: string;
   readonly env?: Environment;
 }
 
-/** Something in a path that hardly anybody means as a part of a name. */
+/** A pattern in a path that is almost certainly a mistake. */
 interface Oddity {
   readonly pattern: RegExp;
   readonly name: (found: string) => string;
@@ -39,7 +40,7 @@ function characterName(character: string): string {
 const quote = (found: string): string => `a quote (${found})`;
 const variable = (found: string): string => `a variable (${found}), which only a shell replaces`;
 
-/** These make a relative path of what was meant as an absolute one. */
+/** These prefixes turn an intended absolute path into a relative one. */
 const AT_START: readonly Oddity[] = [
   { pattern: /^["'`“”„‘’«»]/, name: (found) => `${quote(found)} at its start` },
   { pattern: /^\s/, name: (found) => `${characterName(found)} at its start` },
@@ -53,7 +54,7 @@ const ANYWHERE: readonly Oddity[] = [
   { pattern: /\ufffd/, name: characterName },
   { pattern: /\s(?=\/|$)/, name: (found) => `${characterName(found)} at the end of a name` },
   { pattern: /["“”„]|['`‘’«»]$/, name: quote },
-  // Between a letter and a small one, as in `ca$h`, a dollar is a part of the word.
+  // A dollar sign between a letter and a lowercase letter, as in `ca$h`, is not treated as a variable.
   { pattern: /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)/u, name: variable },
   {
     pattern: /(?<=^|\/)%(?:[a-zA-Z]|\w+%)(?=\/|$)/,
@@ -62,10 +63,10 @@ const ANYWHERE: readonly Oddity[] = [
   { pattern: /\s#(?:\s|[A-Za-z])/, name: () => "a comment (#) behind it" },
 ];
 
-/** What becomes of a tilde or a URL at the start once the path is absolute. */
+/** Matches a leading tilde or URL scheme after the path has been made absolute. */
 const RESOLVED: Oddity = { pattern: /(?<=\/)(?:~|file:)(?=\/)/, name: (found) => `a folder called ${found}` };
 
-/** What editors and scripts leave at the end of a line. */
+/** The whitespace that editors and scripts may leave at the end of a line. */
 const LINE_ENDS = ["\r", " ", "\t", "\n", " \r", "\r\n"];
 
 function oddityIn(text: string, oddities: readonly Oddity[]): string | null {
@@ -80,14 +81,14 @@ function absolute(text: string, { cwd }: Surroundings): string {
   return resolve(cwd ?? "", text);
 }
 
-/** The part of the path that is not there yet. Folders that are there have the names that they have. */
+/** Returns the part of the path that does not exist yet. The names of existing directories are not checked. */
 function missingPart(path: string): string {
   let there = path;
   while (!existsSync(there) && dirname(there) !== there) there = dirname(there);
   return path.slice(there.length);
 }
 
-/** White space at the end does not count, as with every other setting. */
+/** Trims trailing whitespace, as for every other setting, and rejects a path that looks like a mistake. */
 function meantPath({ setting, text }: Given, kind: "a file" | "a directory", around: Surroundings): string {
   const trimmed = text.trimEnd();
   if (trimmed === "" || text.includes("\0")) throw new ConfigurationError(setting, text, kind);
@@ -101,8 +102,8 @@ function meantPath({ setting, text }: Given, kind: "a file" | "a directory", aro
 }
 
 /**
- * The absolute path of a file that a flag, a variable or a file of settings names. One that is there is taken, whatever its name.
- * @throws {ConfigurationError} names the character that is not likely to be meant.
+ * Resolves a file setting to an absolute path. An existing file is accepted whatever its name.
+ * @throws {ConfigurationError} if the path contains a suspicious character.
  */
 export function filePath(given: Given, around: Surroundings = {}): string {
   const literal = absolute(given.text, around);
@@ -110,8 +111,8 @@ export function filePath(given: Given, around: Surroundings = {}): string {
 }
 
 /**
- * The same for the directory of a node or a cluster. One that holds data is taken, whatever its name.
- * @throws {ConfigurationError} also when it is empty, and there is data where another spelling of it leads.
+ * Resolves the directory of a node or a cluster. A directory that holds data is accepted whatever its name.
+ * @throws {ConfigurationError} if the path is suspicious, or if it has no data but a misspelling of it does.
  */
 export function directoryPath(given: Given, around: Surroundings): string {
   const { setting, text } = given;
@@ -119,7 +120,7 @@ export function directoryPath(given: Given, around: Surroundings): string {
   if (text !== "" && holdsData(literal)) return literal;
   const path = meantPath(given, "a directory", around);
   if (holdsData(path)) return path;
-  // Somebody has made it under that name, and may mount a disk there.
+  // A directory with the untrimmed name exists and may be a mount point, so trimming is not safe.
   if (literal !== path && existsSync(literal)) {
     const end = characterName(text.at(-1) ?? "");
     throw new ConfigurationError(setting, text, `the plain path of a directory: this one ends with ${end}`);
@@ -130,7 +131,7 @@ export function directoryPath(given: Given, around: Surroundings): string {
   throw new ConfigurationError(setting, text, allowed);
 }
 
-/** Where the data lies if it was made before somebody put the setting right. */
+/** Returns the paths where data may have been created while the setting was misspelled. */
 function otherSpellings(text: string, path: string, around: Surroundings): readonly string[] {
   const names = path.split(sep);
   const withLineEnds = names.flatMap((name, at) =>
@@ -146,12 +147,12 @@ function otherSpellings(text: string, path: string, around: Surroundings): reado
     `file://${path}`,
     ...belowHome.flatMap((rest) => [`~${rest}`, `$HOME${rest}`, `\${HOME}${rest}`]),
   ];
-  // These stay relative to the process's folder, which may have been removed: then it cannot be asked for.
+  // Without `cwd` the paths stay relative, because `process.cwd()` throws if the directory was deleted.
   const { cwd } = around;
   return [...withLineEnds, ...spellings.map((other) => (cwd === undefined ? other : resolve(cwd, other)))];
 }
 
-/** What to tell of a data directory that is used although its name looks like an accident. */
+/** Returns a warning if the name of a data directory in use looks like a mistake. */
 export function remarksOnName(dataDir: string): readonly string[] {
   const oddity = oddityIn(dataDir, [...ANYWHERE, RESOLVED]);
   if (oddity === null) return [];

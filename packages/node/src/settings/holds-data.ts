@@ -1,10 +1,10 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-/** What a node makes in its directory, and `raftkv cluster start` in that of a cluster. */
+/** The entries that a node or `raftkv cluster start` creates in its directory. */
 const OURS = ["node.json", "groups", "cluster.json"];
 
-/** Whether raftkv keeps something there: a node, a node's log, or a cluster on one machine. */
+/** Checks whether the directory contains a node, a write-ahead log or a local cluster. */
 export function holdsData(directory: string): boolean {
   if (OURS.some((name) => existsSync(join(directory, name)))) return true;
   return holdsLog(join(directory, "wal")) || holdsLog(directory);

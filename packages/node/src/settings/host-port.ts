@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 
-/** Where something listens. An IPv6 address stands here without its brackets. */
+/** A network address. An IPv6 host has no brackets here. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
@@ -9,10 +9,10 @@ export interface HostPort {
 const HOST_NAME =
   /^(?=.{1,253}$)[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
-/** What `parseHostPort` takes, in the words of an error message. */
+/** Describes the input of `parseHostPort` for error messages. */
 export const HOST_PORT_ALLOWED = "HOST:PORT with a port from 1 to 65535, as in 127.0.0.1:7401 or [::1]:7401";
 
-/** Reads `host:port`, `[ipv6]:port`. Returns null for everything else. */
+/** Parses `host:port` or `[ipv6]:port`. Returns null for anything else. */
 export function parseHostPort(text: string): HostPort | null {
   const match = /^(?:\[(?<ipv6>[^\]]+)\]|(?<host>[^:[\]]+)):(?<port>\d{1,5})$/.exec(text.trim());
   if (match?.groups === undefined) return null;
@@ -21,24 +21,24 @@ export function parseHostPort(text: string): HostPort | null {
   if (number < 1 || number > 65_535) return null;
   if (ipv6 !== undefined) return isIP(ipv6) === 6 ? { host: ipv6, port: number } : null;
   if (host === undefined) return null;
-  // Digits and dots alone are meant as an address: 300.1.1.1 is no name.
+  // A host of only digits and dots must be a valid IPv4 address, so 300.1.1.1 is rejected.
   const valid = /^[\d.]+$/.test(host) ? isIP(host) === 4 : HOST_NAME.test(host);
-  // `raftkv.1` is a name to some, and no URL can have it, by which clients dial.
+  // Clients connect by URL, and some host names, such as `raftkv.1`, are not valid in a URL.
   return valid && URL.canParse(`ws://${host}:${number}`) ? { host, port: number } : null;
 }
 
-/** The text that `parseHostPort` reads back. */
+/** Formats an address in the form that `parseHostPort` accepts. */
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Whether nobody but this machine can reach the address (C9). A name counts only when it is `localhost`. */
+/** Checks for a loopback address (C9). The only host name that counts is `localhost`. */
 export function isLoopback(host: string): boolean {
   if (isIP(host) === 4) return host.startsWith("127.");
   return host === "::1" || host.toLowerCase() === "localhost";
 }
 
-/** Whether it stands for every address of the machine: good to listen on, of no use to those who want to connect. */
+/** Checks for a wildcard address, which a node can listen on but others cannot connect to. */
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || (isIP(host) === 6 && /^[0:]+$/.test(host));
 }

@@ -3,7 +3,7 @@ export const MIB = 1024 * KIB;
 export const GIB = 1024 * MIB;
 export const HOUR_MS = 3_600_000;
 
-/** One number that may be set: as `--tick-ms 10`, or as RAFTKV_TICK_MS=10 where the flag is absent. */
+/** A numeric setting, given as a flag (`--tick-ms 10`), a variable (RAFTKV_TICK_MS=10) or a config file key. */
 export interface Knob {
   readonly default: number;
   readonly min: number;
@@ -15,14 +15,14 @@ export interface Knob {
 
 const BYTE_UNITS: Readonly<Record<string, number>> = { "": 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
 
-/** What a knob takes, in the words of an error message. */
+/** Describes the valid values of a knob for an error message. */
 export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
   if (knob.unit === "bytes") return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB`;
   return knob.unit === "ms" ? `a whole number of milliseconds ${range}` : `a whole number ${range}`;
 }
 
-/** Returns null when the text is not one of what `knobAllowed` says. */
+/** Parses a knob's value. Returns null if it is malformed or out of range. */
 export function parseKnob(knob: Knob, text: string): number | null {
   const match = /^(\d{1,15})\s*([a-z]*)$/i.exec(text.trim());
   if (match === null) return null;

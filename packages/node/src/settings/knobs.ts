@@ -6,7 +6,7 @@ import { GIB, HOUR_MS, KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 import { STREAM_KNOBS } from "./stream-knobs.js";
 
-/** Every knob of a node, under the name that it has in NodeOptions. */
+/** All numeric settings, keyed by their names in `NodeOptions`. */
 export const KNOBS = {
   tickMs: { default: 10, min: 1, max: 1_000, unit: "ms", description: "how often the group's clock ticks" },
   heartbeatMs: {

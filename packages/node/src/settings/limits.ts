@@ -7,12 +7,12 @@ const PAGE_BYTES = 4096;
 
 export type FrameSizes = Pick<NodeOptions, "maxFrameBytes" | "maxKeyBytes" | "maxValueBytes">;
 
-/** The largest frame that a client may send: never smaller than one largest request. */
+/** Returns the frame size limit, raised if necessary to fit the largest single request. */
 export function clientFrameBytes({ maxFrameBytes, maxKeyBytes, maxValueBytes }: FrameSizes): number {
   return Math.max(maxFrameBytes, maxKeyBytes + Math.max(maxKeyBytes, maxValueBytes) + REQUEST_OVERHEAD_BYTES);
 }
 
-/** What every client is told in the welcome, and every request is held against (C7). */
+/** Returns the limits on requests (C7), which each client receives in the welcome message. */
 export function clientLimits(options: NodeOptions): Limits {
   return {
     frameBytes: clientFrameBytes(options),
@@ -30,7 +30,7 @@ export function clientLimits(options: NodeOptions): Limits {
   };
 }
 
-/** What a command is held against before it is proposed (C7). */
+/** Returns the limits that a command is checked against before it is proposed (C7). */
 export function commandLimits(options: NodeOptions): CommandLimits {
   return {
     keyBytesMax: options.maxKeyBytes,
@@ -44,7 +44,7 @@ export function commandLimits(options: NodeOptions): CommandLimits {
   };
 }
 
-/** What this node puts into the log when it leads: what apply is held against, the same on every replica (F1). */
+/** Returns the limits that this node writes to the log as leader, so that all replicas apply the same ones (F1). */
 export function replicatedSettings(options: NodeOptions): Omit<Settings, "logFormat"> {
   return {
     sessionsMax: options.maxSessions,
@@ -61,17 +61,17 @@ export function replicatedSettings(options: NodeOptions): Omit<Settings, "logFor
   };
 }
 
-/** What a client may leave unread before it is cut; half of it is for one largest reply (C2). */
+/** Returns how much a client may leave unread before it is disconnected: at least two of the largest replies (C2). */
 export function unreadBytesMax(options: NodeOptions): number {
   return Math.max(options.maxUnreadBytes, 2 * clientFrameBytes(options));
 }
 
-/** One connection gets half of it, which must hold the largest request of either protocol twice (C2). */
+/** One connection may use half of this limit, which must fit the largest request of either protocol twice (C2). */
 export function keptBytesMax(options: NodeOptions): number {
   return Math.max(options.maxKeptBytes, 4 * Math.max(clientFrameBytes(options), options.etcdRequestBytes));
 }
 
-/** Segments are whole pages. */
+/** Rounds the segment size up to whole pages. */
 export function segmentBytes({ walSegmentBytes }: NodeOptions): number {
   return Math.ceil(walSegmentBytes / PAGE_BYTES) * PAGE_BYTES;
 }

@@ -15,19 +15,19 @@ import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 import { readTlsOptions } from "./tls-options.js";
 import type { TlsOptions } from "./tls-options.js";
 
-/** A member of a new cluster, and where the others reach it. */
+/** A member of a new cluster, with its peer address. */
 export interface InitialMember extends HostPort {
   readonly name: string;
-  /** It votes and stores the log, and has no data (R24). */
+  /** A witness votes and stores the log, but has no data (R24). */
   readonly witness: boolean;
 }
 
-/** Everything that a node is told at its start, validated. Times in milliseconds, sizes in bytes. */
+/** A node's validated options. Times are in milliseconds, and sizes in bytes. */
 export interface NodeOptions extends KnobValues, TlsOptions {
   readonly name: string;
-  /** Absolute. */
+  /** An absolute path. */
   readonly dataDir: string;
-  /** What an empty data directory means (R25). One that holds a node resumes, whatever is said here. */
+  /** The action to take if the data directory is empty (R25). An initialized directory always resumes. */
   readonly start: "init" | "join" | "resume";
   readonly listenClient: HostPort;
   readonly listenPeer: HostPort;
@@ -37,17 +37,17 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   /** This node votes and stores the log, and has no data (R24). */
   readonly witness: boolean;
   readonly fsmSyncMode: "sync" | "nosync";
-  /** Whether other addresses than loopback are allowed without certificates (C9). */
+  /** Whether the node may listen on non-loopback addresses without TLS (C9). */
   readonly insecure: boolean;
   readonly logLevel: LogLevel;
-  /** Optional for programs that write their options out; `auto` where it is missing. */
+  /** Defaults to `auto`. */
   readonly logStyle?: LogStyle;
-  /** Optional likewise; `on` where it is missing. */
+  /** Defaults to `on`. */
   readonly etcdApi?: "on" | "off";
-  /** Optional likewise; `anybody` where it is missing. */
+  /** Defaults to `anybody`. */
   readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
   readonly authWithoutPeerTls?: boolean;
-  /** Where the metrics and the probes are served too, without TLS. */
+  /** An extra address that serves the metrics and health probes without TLS. */
   readonly listenMetrics?: HostPort;
 }
 
@@ -59,7 +59,7 @@ export const MEMBERS_ALLOWED =
   `NAME=HOST:PORT,… for at most ${MEMBERS_MAX} members with each name and each address once, none of them 0.0.0.0 or [::], as in n1=127.0.0.1:7501,n2=127.0.0.1:7502; ` +
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
 const WITNESS_SUFFIX = "/witness";
-/** The first release's limit of a value. It holds where frames were sized for it, so that such a node still starts. */
+/** The value limit of 0.1.0. It is the default if the frame limit is too small for the current default. */
 const RELEASED_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {
@@ -67,7 +67,7 @@ function parseName(text: string): string | null {
   return isMemberName(name) ? name : null;
 }
 
-/** Null when it is none; see `MEMBERS_ALLOWED`. */
+/** Parses a member list as described by `MEMBERS_ALLOWED`, or returns null if it is invalid. */
 export function parseMembers(text: string): readonly InitialMember[] | null {
   const members: InitialMember[] = [];
   const seen = new Set<string>();
@@ -84,7 +84,7 @@ export function parseMembers(text: string): readonly InitialMember[] | null {
     members.push({ name, witness, ...address });
   }
   if (members.length > MEMBERS_MAX) return null;
-  // Whatever majority commits, one with data is in it.
+  // Witnesses must be a minority, so that every majority includes a member with data.
   return members.filter(({ witness }) => witness).length * 2 < members.length ? members : null;
 }
 
@@ -100,7 +100,7 @@ function parseStatusAccess(text: string): (typeof STATUS_ACCESSES)[number] | nul
   return STATUS_ACCESSES.find((access) => access === text.trim().toLowerCase()) ?? null;
 }
 
-/** YAML and variables spell a switch in several ways. */
+/** Accepts on/off, true/false and 1/0. */
 function parseOnOff(text: string): "on" | "off" | null {
   const word = text.trim().toLowerCase();
   if (["on", "true", "1"].includes(word)) return "on";
@@ -124,20 +124,20 @@ function readKnobs(settings: Settings): KnobValues {
   return { ...knobs, maxValueBytes: RELEASED_VALUE_BYTES };
 }
 
-/** A frame holds more than the key and the value: what is around them fits into a sixteenth, or 4 KiB. */
+/** Returns the smallest frame limit that fits the largest put, with an overhead of a sixteenth or at least 4 KiB. */
 function leastFrameBytes({ maxKeyBytes, maxValueBytes }: KnobValues): number {
   const largestPut = maxKeyBytes + maxValueBytes;
   return largestPut + Math.max(4096, largestPut >> 4);
 }
 
-/** What the knobs must be to each other; each alone is within its range already. */
+/** Checks the constraints between knobs. Their individual ranges have already been checked. */
 function checkKnobs(settings: Settings, knobs: KnobValues): void {
   const demand = (holds: boolean, name: KnobName, allowed: string): void => {
     if (!holds) throw new ConfigurationError(settings.nameOf(name), String(knobs[name]), allowed);
   };
   demand(knobs.heartbeatMs >= knobs.tickMs, "heartbeatMs", `at least --tick-ms (${knobs.tickMs})`);
   demand(
-    // With less than three heartbeats to a timeout, one lost frame starts an election.
+    // With fewer than three heartbeats per timeout, one lost heartbeat could start an election.
     knobs.electionTimeoutMs >= 3 * knobs.heartbeatMs,
     "electionTimeoutMs",
     `at least three times --heartbeat-ms (${knobs.heartbeatMs})`,
@@ -151,7 +151,7 @@ function checkKnobs(settings: Settings, knobs: KnobValues): void {
   demand(knobs.maxTtlMs >= knobs.minTtlMs, "maxTtlMs", `at least --min-ttl-ms (${knobs.minTtlMs})`);
 }
 
-/** Without certificates whoever reaches the port reads and writes everything: so it must be asked for (C9). */
+/** Listening on a network without TLS exposes all data, so it requires --insecure (C9). */
 function checkListenAddress(setting: string, address: HostPort, certFlag: string): void {
   if (isLoopback(address.host)) return;
   throw new ConfigurationError(
@@ -189,7 +189,7 @@ function readAddresses(settings: Settings, insecure: boolean, tls: TlsOptions) {
       "another address than --listen-client",
     );
   }
-  // Nothing is read or written there, so any address will do without certificates.
+  // The metrics address gives no access to keys, so it may be on a network without TLS.
   const listenMetrics = settings.parsed("listenMetrics", HOST_PORT_ALLOWED, parseHostPort);
   return {
     ...(listenMetrics === null ? {} : { listenMetrics }),
@@ -213,7 +213,7 @@ function readStart(settings: Settings): NodeOptions["start"] {
   return join ? "join" : "resume";
 }
 
-/** The others connect to what stands in the list, so this node must stand there as it advertises itself. */
+/** Checks that the member list has this node's advertised address, since the other members connect to it. */
 function checkOwnEntry(
   settings: Settings,
   name: string,
@@ -231,7 +231,7 @@ function checkOwnEntry(
   );
 }
 
-/** What the others take this node for must be what it is. */
+/** Checks that --witness agrees with this node's entry in the member list. */
 function checkWitness(
   settings: Settings,
   name: string,
@@ -248,10 +248,9 @@ function checkWitness(
 }
 
 /**
- * Validates what the command line, the environment and the configuration file say, of which the first that says anything
- * about a setting counts.
- * @throws {ConfigurationError} names the flag, variable or place in the file, its value, and what is allowed.
- * @throws {BadFsmSyncModeError} `FSM_SYNC_MODE` is neither `sync` nor `nosync`.
+ * Reads and validates the settings. `raw` overrides the environment, which overrides the config file.
+ * @throws {ConfigurationError} with the flag, variable or file location, its value, and the allowed values.
+ * @throws {BadFsmSyncModeError} if `FSM_SYNC_MODE` is neither `sync` nor `nosync`.
  */
 export function parseNodeOptions(raw: RawNodeOptions, environment: Environment): NodeOptions {
   warnOfUnknown("parseNodeOptions()", raw, SETTING_NAMES);

@@ -1,10 +1,10 @@
 import { HOST_PORT_ALLOWED } from "./host-port.js";
 import { LOG_LEVELS } from "./log-levels.js";
 
-/** A setting that is no number. Each is a flag, a variable and a key of the configuration file, as the knobs are. */
+/** A non-numeric setting. Like a knob, it can be given as a flag, a variable or a config file key. */
 export interface Setting {
   readonly kind: "text" | "switch";
-  /** What holds when nothing is said; null when there is no such thing. */
+  /** The default value, or null if there is none. */
   readonly default: string | null;
   readonly isAddress: boolean;
   readonly description: string;
@@ -25,7 +25,7 @@ function onOff(description: string): Setting {
   return { kind: "switch", default: "false", isAddress: false, description };
 }
 
-/** Under the names that they have in NodeOptions; `init` and `join` are its `start`, and the files of TLS its `…Certificates`. */
+/** All non-numeric settings, keyed by their names in `RawNodeOptions`. */
 export const SETTINGS = {
   name: text("the node's name, unique in the cluster"),
   dataDir: text("where the node keeps everything"),

@@ -3,23 +3,23 @@ import type { NodeOptions } from "./options.js";
 import type { TlsFileName, TlsOptions } from "./tls-options.js";
 import { visible } from "../base/visible-text.js";
 
-/** What the command line or a program gives, by the names of NodeOptions; `init` and `join` instead of `start`, and each file of TLS by itself. */
+/** Unvalidated settings, named as in `NodeOptions` except for `init`, `join` and the individual TLS files. */
 export type RawNodeOptions = {
-  /** A file of settings; see ConfigFile. */
+  /** The path of a YAML config file. */
   readonly config?: string | undefined;
 } & { readonly [name in RawTextName | RawFlagName]?: string | number | boolean | undefined };
 export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions | RawFlagName> | TlsFileName;
 export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth" | "authWithoutPeerTls";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A setting that cannot be used. `setting` is the flag, the variable or the place in a file that was wrong. Exit code 2, unless it may pass. */
+/** An invalid setting. `setting` names the flag, variable or file location. The exit code is 2 unless `mayPass`. */
 export class ConfigurationError extends Error {
   override readonly name = "ConfigurationError";
   readonly code = "BAD_CONFIGURATION";
   readonly setting: string;
   readonly value: string | null;
   readonly allowed: string;
-  /** The setting may be right, and what it names not there yet, as just after a boot. */
+  /** Whether the error may be temporary, such as a file that does not exist yet just after boot. */
   readonly mayPass: boolean;
 
   constructor(setting: string, value: string | null, allowed: string, { mayPass = false } = {}) {
@@ -32,29 +32,29 @@ export class ConfigurationError extends Error {
   }
 }
 
-/** `tickMs` -> `tick-ms`, as it stands in a configuration file. */
+/** Converts `tickMs` to the config file key `tick-ms`. */
 export function keyOf(option: string): string {
   return option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }
 
-/** `tickMs` -> `--tick-ms`. */
+/** Converts `tickMs` to `--tick-ms`. */
 export function flagOf(option: string): string {
   return `--${keyOf(option)}`;
 }
 
-/** `tickMs` -> `RAFTKV_TICK_MS`. The mode of the state machine is named as operators know it. */
+/** Converts `tickMs` to `RAFTKV_TICK_MS`. `FSM_SYNC_MODE` is the only variable without the prefix. */
 export function environmentNameOf(option: string): string {
   if (option === "fsmSyncMode") return "FSM_SYNC_MODE";
   return `RAFTKV_${keyOf(option).replaceAll("-", "_").toUpperCase()}`;
 }
 
-/** One given text, and where it came from. */
+/** A setting's text, and the flag, variable or file location that it came from. */
 export interface Given {
   readonly setting: string;
   readonly text: string;
 }
 
-/** A flag goes before its variable, that before the file, and an empty variable counts as none. */
+/** Looks up settings: a flag overrides a variable, which overrides the file. An empty variable counts as unset. */
 export class Settings {
   readonly #raw: RawNodeOptions;
   readonly environment: Environment;
@@ -75,7 +75,7 @@ export class Settings {
     return this.#file?.given(option) ?? null;
   }
 
-  /** As whoever gave it knows it: the variable, when it came from there. */
+  /** Returns the name under which the user gave the setting, for error messages. */
   nameOf(option: RawTextName | RawFlagName): string {
     return this.given(option)?.setting ?? flagOf(option);
   }

@@ -3,7 +3,6 @@ import { DEFAULT_APPEND_LIMITS } from "@raftkv/protocol";
 import { KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 
-/** These settings limit streams. */
 export const STREAM_KNOBS = {
   maxStreams: {
     default: DEFAULT_STREAMS_MAX,

@@ -12,16 +12,16 @@ export type TlsFileName =
   | "peerKeyFile"
   | "peerTrustedCaFile";
 
-/** Each of a node's two addresses speaks TLS when it has certificates, and is in the clear without. */
+/** The certificates of the node's two addresses. An address without certificates does not use TLS. */
 export interface TlsOptions {
   readonly clientCertificates: CertificateFiles | null;
-  /** Also for what this node dials: members always show each other theirs. */
+  /** These are also used for outgoing connections, because members always authenticate each other. */
   readonly peerCertificates: CertificateFiles | null;
 }
 
 /**
- * Reads the files too, so that what is wrong with them is told before anything starts.
- * @throws {ConfigurationError} a file is missing, cannot be used, or does not go with the others.
+ * Reads the TLS settings and loads the files, so that problems are reported before the node starts.
+ * @throws {ConfigurationError} if a file is missing or invalid, or does not match the others.
  */
 export function readTlsOptions(settings: Settings): TlsOptions {
   const clientCertificates = clientFiles(settings);
@@ -42,7 +42,7 @@ function clientFiles(settings: Settings): CertificateFiles | null {
   }
   if (isAuthOn && ca === null)
     throw missing("trustedCaFile", `the CA of which ${wanting} wants clients to show a certificate`);
-  // Whoever names a CA means to keep others out: that the switch was forgotten must not let everybody in.
+  // A CA implies that clients should be verified, so a forgotten switch must not silently admit every client.
   if (ca !== null && settings.given("clientCertAuth") === null)
     throw missing("clientCertAuth", `true or false, whether clients must show one of ${ca.setting}`);
   return { who: "clients", ...pairOf("certFile", cert, "keyFile", key), ca: isAuthOn ? ca : null };
@@ -62,10 +62,10 @@ function fileOf(settings: Settings, option: TlsFileName): NamedFile | null {
   const given = settings.given(option);
   if (given === null) return null;
   const { setting, text } = given;
-  // It may be a private key, and what is said here ends up in logs.
+  // The value may be a private key, so it must not be echoed in an error message.
   if (text.includes("-----BEGIN "))
     throw new ConfigurationError(setting, "-----BEGIN …", "the name of a file, not what is in it");
-  // The process may change its own directory.
+  // The path is made absolute now, because the working directory may change.
   return { setting, path: filePath(given) };
 }
 

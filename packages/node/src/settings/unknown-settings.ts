@@ -2,10 +2,10 @@ import { nearestName, unknownFields, warnOfFields } from "@raftkv/protocol/optio
 import { KNOBS } from "./knobs.js";
 import { SETTINGS } from "./setting-table.js";
 
-/** The names under which a program gives settings, as in `RawNodeOptions`. */
+/** The field names of `RawNodeOptions`. */
 export const SETTING_NAMES = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
 
-/** Warns once of each field that is none of `names`. Both releases took such fields here, so none is refused. */
+/** Warns once about each unknown field. Unknown fields cannot be an error, because 0.1.0 and 0.2.0 accept them. */
 export function warnOfUnknown(owner: string, given: object, names: readonly string[]): void {
   warnOfFields(owner, unknownFields(given, names), (field) => {
     const nearest = nearestName(field, names);
