@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KNOBS, SETTINGS, flagOf } from "@raftkv/node/configuration";
 import { expect } from "chai";
@@ -86,6 +86,12 @@ describe("raftkv node start --help", () => {
     const shown = await settingsIn("--help");
     expect(shown).to.have.length.within(25, 35);
     expect(shown).to.include.members(["--name", "--election-timeout-ms"]).and.not.include("--tick-ms");
+  });
+
+  it("shows the settings that settings.md calls common", async () => {
+    const page = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
+    const listed = page.split("\n## Advanced settings")[0]?.match(/(?<=^\| `)--[\w-]+/gm) ?? [];
+    expect(await settingsIn("--help")).to.deep.equal(["--config", ...listed]);
   });
 
   it("shows every setting once with --help-all, the common ones first", async () => {

@@ -1,4 +1,3 @@
-import { HOST_PORT_ALLOWED } from "./host-port.js";
 import { LOG_LEVELS } from "./log-levels.js";
 
 /** A non-numeric setting. Like a knob, it can be given as a flag, a variable or a config file key. */
@@ -28,42 +27,43 @@ function onOff(description: string): Setting {
 /** All non-numeric settings, keyed by their names in `RawNodeOptions`. */
 export const SETTINGS = {
   name: text("the node's name, unique in the cluster"),
-  dataDir: text("where the node keeps everything"),
-  init: onOff("an empty data directory begins a new cluster"),
-  join: onOff("an empty data directory joins a cluster that is there"),
+  dataDir: text("the directory for the node's log and data"),
+  init: onOff("create a new cluster if the data directory is empty"),
+  join: onOff("join an existing cluster if the data directory is empty"),
   initialCluster: text(
-    "all members as they find each other: n1=HOST:PORT,n2=…; the same on all, with /witness behind a witness's address",
+    "the peer addresses of a new cluster, identical on every node: n1=HOST:PORT,n2=…; append /witness for a witness",
   ),
-  witness: onOff("vote and store the log, without data; the list of members must say so too"),
-  listenClient: address(`where clients and HTTP connect: ${HOST_PORT_ALLOWED}`),
-  listenPeer: address("where the other nodes connect"),
-  listenMetrics: address(
-    "where /metrics and the probes are served too, over plain HTTP and without certificates",
-  ),
-  advertiseClient: address("what clients are told instead of --listen-client", {
+  witness: onOff("vote and store the log but no data; the member list must agree"),
+  listenClient: address("the HOST:PORT for clients and HTTP"),
+  listenPeer: address("the HOST:PORT for the other members"),
+  listenMetrics: address("an extra HOST:PORT for /metrics and the health probes, over plain HTTP"),
+  advertiseClient: address("the address that clients should connect to", {
     fallback: "--listen-client",
   }),
-  advertisePeer: address("what the other nodes are told instead of --listen-peer", {
+  advertisePeer: address("the address that the other members should connect to", {
     fallback: "--listen-peer",
   }),
-  insecure: { ...onOff("listen on more than loopback, without encryption"), isAddress: true },
-  certFile: text("the client address speaks TLS and HTTPS, with this certificate (PEM)"),
-  keyFile: text("its private key (PEM)"),
-  clientCertAuth: onOff("clients must show a certificate of --trusted-ca-file, also for HTTP"),
-  trustedCaFile: text("the CA of clients' certificates (PEM)"),
-  peerCertFile: text("members talk over TLS, and this is the certificate that the node shows them (PEM)"),
-  peerKeyFile: text("its private key (PEM)"),
-  peerTrustedCaFile: text("the CA of all members' certificates (PEM)"),
-  authWithoutPeerTls: onOff("authentication may be turned on though members talk over a network without TLS"),
-  statusAccess: text("anybody, login or root: who gets /metrics and /v1/status while authentication is on", {
-    fallback: "anybody",
-  }),
-  etcdApi: text("on or off: whether the client address also serves etcd's v3 API", { fallback: "on" }),
-  fsmSyncMode: text("sync or nosync: whether each write of the store is synced; the log always is", {
+  insecure: { ...onOff("allow listening on a network without TLS"), isAddress: true },
+  certFile: text("serve clients over TLS with this certificate (PEM)"),
+  keyFile: text("the private key of --cert-file (PEM)"),
+  clientCertAuth: onOff("require a client certificate, including for HTTP"),
+  trustedCaFile: text("the CA that signs client certificates (PEM)"),
+  peerCertFile: text("use mutual TLS between members with this certificate (PEM)"),
+  peerKeyFile: text("the private key of --peer-cert-file (PEM)"),
+  peerTrustedCaFile: text("the CA that signs the members' certificates (PEM)"),
+  authWithoutPeerTls: onOff("allow enabling authentication without TLS between members"),
+  statusAccess: text(
+    "who may read /metrics and /v1/status while authentication is on: anybody, login or root",
+    {
+      fallback: "anybody",
+    },
+  ),
+  etcdApi: text("serve etcd's v3 API on the client address: on or off", { fallback: "on" }),
+  fsmSyncMode: text("sync or nosync: whether to fsync each write to the store; the log is always synced", {
     fallback: "nosync",
   }),
   logLevel: text(`one of ${LOG_LEVELS.join(", ")}`, { fallback: "info" }),
-  logStyle: text("log lines as text or json; auto is text on a terminal, and json elsewhere", {
+  logStyle: text("text, json or auto (text on a terminal, otherwise json)", {
     fallback: "auto",
   }),
 } as const satisfies Readonly<Record<string, Setting>>;

@@ -10,41 +10,43 @@ const UNITS = [
 ] as const;
 
 function shown(knob: Knob, value: number): string {
-  if (knob.unit === "ms") return `${value} ms`;
-  if (knob.unit === "count") return String(value);
-  const unit = UNITS.find(({ bytes }) => value % bytes === 0);
-  return unit === undefined ? `${value} B` : `${value / unit.bytes} ${unit.name}`;
-}
-
-/** What it is called on the command line, in the environment and in a file. */
-function names(option: string): string[] {
-  return [flagOf(option), environmentNameOf(option), keyOf(option)].map((name) => `\`${name}\``);
+  const unit =
+    knob.unit === "bytes" && value > 0 ? UNITS.find(({ bytes }) => value % bytes === 0) : undefined;
+  return unit === undefined ? String(value) : `${value / unit.bytes}${unit.name}`;
 }
 
 describe("docs/reference/settings.md", () => {
   const text = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
-  const rows = text.split("\n").filter((line) => /^\| `--\S+` \| `[A-Z_0-9]+` \| /.test(line));
+  const rows = text.split("\n").filter((line) => line.startsWith("| `--"));
+  const names = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
 
   for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {
-    it(`tells names, default and range of ${flagOf(name)} as they are (C7)`, () => {
-      const cells = [
-        ...names(name),
-        ...[knob.default, knob.min, knob.max].map((value) => shown(knob, value)),
-        knob.description,
-      ];
-      expect(rows).to.include(`| ${cells.join(" | ")} |`);
+    it(`gives the default and the range of ${flagOf(name)} (C7)`, () => {
+      const values = `${shown(knob, knob.default)} (${shown(knob, knob.min)}–${shown(knob, knob.max)})`;
+      expect(rows).to.include(`| \`${flagOf(name)}\` | ${values} | ${knob.description} |`);
     });
   }
 
   for (const [name, setting] of Object.entries(SETTINGS) as [string, Setting][]) {
-    it(`tells names and default of ${flagOf(name)} as they are`, () => {
-      const fallback = setting.default === null ? "" : `\`${setting.default}\``;
-      expect(rows).to.include(`| ${[...names(name), fallback, setting.description].join(" | ")} |`);
+    it(`gives the default of ${flagOf(name)}`, () => {
+      const isBlank = setting.default === (setting.kind === "switch" ? "false" : null);
+      const fallback = isBlank ? "" : `\`${setting.default}\``;
+      expect(rows).to.include(`| \`${flagOf(name)}\` | ${fallback} | ${setting.description} |`);
     });
   }
 
-  it("tells of no setting that there is not", () => {
-    const flags = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map((name) => `\`${flagOf(name)}\``);
-    expect(rows.map((row) => row.split(" | ")[0]?.slice(2))).to.have.members(flags);
+  it("lists each setting once, and no others", () => {
+    expect(rows.map((row) => row.split("`")[1])).to.have.members(names.map(flagOf));
+  });
+
+  it("has a naming rule that holds for every setting but FSM_SYNC_MODE", () => {
+    for (const name of names) {
+      const key = flagOf(name).slice(2);
+      const variable = key.replaceAll("-", "_").toUpperCase();
+      expect(keyOf(name)).to.equal(key);
+      expect(environmentNameOf(name)).to.equal(
+        variable === "FSM_SYNC_MODE" ? variable : `RAFTKV_${variable}`,
+      );
+    }
   });
 });
