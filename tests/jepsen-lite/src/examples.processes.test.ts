@@ -37,7 +37,7 @@ describe("the examples", () => {
   }
 
   itLong("counter.test passes without a cluster that runs", async () => {
-    // A test runner that finds itself within another one reports in another way.
+    // With this variable set, Node's test runner assumes that it is nested and changes its output format.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const { stdout } = await run(process.execPath, ["--test", programOf("counter.test")], { env });
     expect(stdout)

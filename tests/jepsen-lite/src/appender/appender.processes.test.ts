@@ -16,7 +16,7 @@ async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | null> {
   }
 }
 
-/** What was appended to `key`, batch by batch: every value that it has ever had. */
+/** Returns every value that `key` has had, in order. */
 async function valuesOf(client: Client, key: string): Promise<string[]> {
   const now = await client.get(key);
   if (now === null) return [];

@@ -8,7 +8,7 @@ const VALUE = "v".repeat(64);
 export interface PipelinesOptions {
   readonly sizes: readonly number[];
   readonly batches: number;
-  /** More on the way to the leader, and more on the way back. */
+  /** The latency added in each direction between the client and the leader. */
   readonly delayMs: number;
   readonly rounds: number;
   readonly log: (line: string) => void;
@@ -17,12 +17,12 @@ export interface PipelinesOptions {
 export interface PipelineFigures {
   readonly size: number;
   readonly perSecond: number;
-  /** From the acceptance of a batch to its callback. */
+  /** The time from a batch's acceptance to its callback. */
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
-/** The same stream of batches over pipelines of every size, round by round so that what slows the machine slows all of them. */
+/** Measures each pipeline size. The sizes alternate, so that a busy machine slows all of them equally. */
 export async function comparePipelines(
   options: PipelinesOptions,
 ): Promise<{ readonly figures: readonly PipelineFigures[]; readonly wrong: readonly string[] }> {
@@ -52,7 +52,7 @@ export async function comparePipelines(
 
 async function run(client: Client, size: number, batches: number, wrong: string[]): Promise<PipelineFigures> {
   const appender = client.appender({ pipelineSize: size });
-  // The session is open, and the leader found.
+  // This first append opens the session and finds the leader before the clock starts.
   const { revision } = await appender.append([put("pipeline/first", VALUE)]);
   const told: number[] = [];
   const latencies: number[] = [];
@@ -68,7 +68,7 @@ async function run(client: Client, size: number, batches: number, wrong: string[
   }
   await appender.close();
   const seconds = (performance.now() - startMs) / 1_000;
-  // Nobody else writes: each batch is the next revision, in the order of the appends.
+  // There is no other writer, so the batches must get consecutive revisions.
   const isInOrder = told.length === batches && told.every((one, at) => one === revision + 1 + at);
   if (!isInOrder) wrong.push(`pipeline ${size}: the revisions are not one after the other`);
   latencies.sort((a, b) => a - b);

@@ -18,7 +18,7 @@ const edn = (...maps: string[]): string => maps.map((map) => `{${map}}\n`).join(
 const json = (...records: unknown[]): string =>
   records.map((record) => `${JSON.stringify(record)}\n`).join("");
 
-/** One that began, and one that ended: `op(0, ":get", '"7"', 'nil', '"x"')`. */
+/** Returns an operation's invoke and ok lines, for example `op(0, ":get", '"7"', 'nil', '"x"')`. */
 const op = (process: number, f: string, key: string, asked: string, told = asked): string[] => [
   `:process ${process}, :type :invoke, :f ${f}, :key ${key}, :value ${asked}`,
   `:process ${process}, :type :ok, :f ${f}, :key ${key}, :value ${told}`,

@@ -10,7 +10,7 @@ import type { Judgement, ModelName } from "./judge.js";
 import { readHistory } from "./read-history.js";
 import { windowOf } from "./window.js";
 
-/** A contract with scripts. */
+/** Scripts depend on these exit codes. */
 export const CHECK_EXIT = { linearizable: 0, notLinearizable: 1, unreadable: 2, undecided: 3 } as const;
 
 const VERDICTS = { true: "linearizable", false: "not linearizable", null: "undecided" } as const;
@@ -24,13 +24,12 @@ export interface CheckArguments {
   readonly maxConfigurations: number;
 }
 
-/** Where the command writes: its verdict, and what kept it from one. */
 export interface CheckOutput {
   readonly out: (line: string) => void;
   readonly error: (line: string) => void;
 }
 
-/** Judges a file; the last line that it prints is the verdict. @returns the exit code. */
+/** Checks a history file, prints the verdict as the last line, and returns the exit code. */
 export async function check(arguments_: CheckArguments, { error, out }: CheckOutput): Promise<number> {
   const { file, html, maxConfigurations, maxSteps, model } = arguments_;
   try {
@@ -51,7 +50,7 @@ export async function check(arguments_: CheckArguments, { error, out }: CheckOut
   }
 }
 
-/** @throws what is neither the history's fault nor the file system's. */
+/** Describes a history error or a file system error, and rethrows any other error. */
 function explainError(caught: unknown, file: string): string {
   if (caught instanceof HistoryError)
     return caught.at === null ? `${file}: ${caught.what}` : `${file}, line ${caught.at}: ${caught.what}`;
@@ -81,7 +80,7 @@ function renderPage(
 
 const LIMIT = /^[1-9]\d{0,14}$/;
 
-/** Adds `check FILE` to the command line. `run` gets what was asked for. */
+/** Adds the `check FILE` command, which calls `run` with the parsed arguments. */
 export function addCheckCommand(parser: Argv, run: (arguments_: CheckArguments) => void): Argv {
   return parser.command(
     "check <file>",

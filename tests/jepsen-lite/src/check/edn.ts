@@ -1,4 +1,4 @@
-/** A value in Clojure's notation, as far as histories use it. Vectors, lists and sets are arrays. */
+/** The subset of Clojure's EDN that histories use. Vectors, lists and sets all become arrays. */
 export type EdnValue = null | boolean | number | string | EdnName | readonly EdnValue[] | EdnMap;
 
 /** A keyword (`:ok`) or a symbol (`ok`). */
@@ -10,7 +10,7 @@ export class EdnName {
   }
 }
 
-/** A map; its keys by their text, keywords with the colon. */
+/** A map indexed by the text of its keys. A keyword's text includes the colon. */
 export class EdnMap {
   readonly entries: ReadonlyMap<string, EdnValue>;
 
@@ -19,13 +19,13 @@ export class EdnMap {
   }
 }
 
-/** A text that is no value; the message says what was expected, and at which column. */
+/** A syntax error. The message says what was expected, and at which column. */
 export class EdnError extends Error {
   override readonly name = "EdnError";
   readonly code = "BAD_EDN";
 }
 
-/** Reads one value that fills the whole text. Commas are blanks, `;` begins a comment. @throws {EdnError} */
+/** Parses exactly one value. Commas are whitespace, and `;` starts a comment. @throws {EdnError} */
 export function parseEdn(text: string): EdnValue {
   const reader = new Reader(text);
   const value = reader.value();
@@ -33,7 +33,7 @@ export function parseEdn(text: string): EdnValue {
   return value;
 }
 
-/** Reads all values of a text, one behind the other. @throws {EdnError} */
+/** Parses all values in the text. @throws {EdnError} */
 export function parseEdnSequence(text: string): EdnValue[] {
   const reader = new Reader(text);
   const values: EdnValue[] = [];
@@ -130,7 +130,7 @@ class Reader {
     return new EdnMap(entries);
   }
 
-  /** `#{…}` is a set, `#_` leaves the next value out, `#tag value` is the value. */
+  /** Parses a set (`#{…}`), skips a discarded value (`#_`), or parses `#tag value` and ignores the tag. */
   #tagged(): EdnValue {
     this.#at += 1;
     if (this.#text[this.#at] === "{") return this.#sequence();
@@ -156,7 +156,7 @@ class Reader {
     throw this.#error('the " that ends a string is expected');
   }
 
-  /** Stays at the last character of the escape. */
+  /** Parses an escape sequence, and leaves the cursor on its last character. */
   #escape(): string {
     this.#at += 1;
     const character = this.#text[this.#at] ?? "";
@@ -177,7 +177,7 @@ class Reader {
     const token = this.#match(TOKEN);
     if (token === "nil") return null;
     if (token === "true" || token === "false") return token === "true";
-    // What does not fit a number stays a text: it only has to differ from others.
+    // An integer too large for a number stays a string, because the checker only compares values for equality.
     if (INTEGER.test(token)) {
       const value = Number(token.replace(/N$/, ""));
       return Number.isSafeInteger(value) ? value : token;
@@ -190,7 +190,7 @@ class Reader {
   }
 }
 
-/** What stands for a value in messages, and for a key of a map. */
+/** Formats a value for use in a message or as a map key. */
 export function textOf(value: EdnValue): string {
   if (value === null) return "nil";
   if (typeof value === "string") return value;
@@ -203,7 +203,7 @@ export function textOf(value: EdnValue): string {
   return String(value);
 }
 
-/** The same, with quotes around strings. */
+/** Formats a value like `textOf`, but quotes strings. */
 export function showEdn(value: EdnValue): string {
   return typeof value === "string" ? JSON.stringify(value) : textOf(value);
 }

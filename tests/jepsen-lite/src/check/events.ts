@@ -5,17 +5,16 @@ import type { EdnValue } from "./edn.js";
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
 
-/** One line of a history in somebody else's format. */
+/** One line of a history in one of Jepsen's formats. */
 export interface Event {
   readonly line: number;
   readonly type: EventType;
   readonly process: number;
-  /** What is done, without a colon: `read`, `cas`, `append` … */
+  /** The operation's name without the colon, such as `read` or `cas`. */
   readonly f: string;
   readonly key: string;
-  /** `undefined`: not given. */
   readonly value: EdnValue | undefined;
-  /** Whether an error is told beside the value. */
+  /** Whether the line reports an error in addition to the value. */
   readonly hasError: boolean;
 }
 
@@ -25,12 +24,12 @@ interface Running {
   readonly operation: Operation;
 }
 
-/** Puts calls and answers of events together. Lines are the order. */
+/** Pairs invocations with their completions. Line numbers serve as timestamps. */
 export class EventPairs {
   readonly #history: Operation[] = [];
   readonly #running = new Map<number, Running>();
 
-  /** @throws {HistoryError} an answer that nobody waits for, a process that asks while it waits, a value that does not fit. */
+  /** @throws {HistoryError} if a value is malformed, or a process's invocations and completions do not alternate. */
   add(event: Event): void {
     const { line, process, type } = event;
     const current = this.#running.get(process);
@@ -59,13 +58,13 @@ export class EventPairs {
     if (type !== "info") Object.assign(current.operation, completed(event, current.operation));
   }
 
-  /** Everything that was invoked; what has no answer is of unknown outcome. */
+  /** Returns all invoked operations. An operation that never completed has an unknown outcome. */
   history(): Operation[] {
     return this.#history;
   }
 }
 
-/** The operation as it is while nobody has heard of it again. */
+/** Returns the operation as it is recorded before its completion arrives. */
 function invoked(event: Event): Operation {
   const { key, line, process, value } = event;
   const base = { process, key, call: line, return: null, outcome: "unknown" } as const;
@@ -118,8 +117,8 @@ function completed(event: Event, operation: Operation): Partial<Operation> {
 }
 
 /**
- * Whether a failed compare-and-set is the answer that the comparison was false: then the log repeats what was asked, and tells no
- * error. Of any other (`:timed-out`, an error beside the value) it is only known that nothing happened.
+ * Returns whether a compare-and-set failed because its comparison was false. In that case the log repeats the arguments
+ * and reports no error. Any other failure, such as `:timed-out`, only shows that nothing was written.
  */
 function isRefusal(
   { hasError, value }: Event,
@@ -130,7 +129,7 @@ function isRefusal(
   return plain(expected) === operation.expected && plain(next) === operation.value;
 }
 
-/** A value of a register; `undefined` for what is none. */
+/** Converts to a register value, or returns `undefined` for a collection. */
 function plain(value: EdnValue | undefined): Value | undefined {
   if (value instanceof EdnName) return value.text;
   return typeof value === "object" && value !== null ? undefined : value;
@@ -179,7 +178,7 @@ function readStep(step: EdnValue, isTold: boolean): Step | null {
   if (name === "append") return isElement(value) ? ["append", textOf(key), value] : null;
   if (name !== "r" && name !== "read") return null;
   if (!isTold) return ["read", textOf(key), null];
-  // Jepsen shows a list that is not there yet as nil.
+  // Jepsen writes nil for a list that does not exist yet.
   const list = value === null ? [] : value;
   if (!Array.isArray(list) || !(list as EdnValue[]).every(isElement)) return null;
   return ["read", textOf(key), list as Element[]];

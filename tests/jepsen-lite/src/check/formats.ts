@@ -7,13 +7,13 @@ export type Format = "jsonl" | "jepsen-log" | "edn";
 export const FORMATS: readonly Format[] = ["jsonl", "jepsen-log", "edn"];
 
 const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
-/** `INFO  jepsen.util - 3 :invoke :cas [1 2]`: whatever stands before is the logger's. Newer ones leave the dash out. */
+/** Matches `jepsen.util - 3 :invoke :cas [1 2]` after any logger prefix. Newer Jepsen versions omit the dash. */
 const LOG_LINE =
   /\bjepsen\.util(?:\s+-)?\s+(?<process>\S+)\s+:(?<type>\w+)\s+:(?<f>[\w-]+)(?:\s+(?<value>\S.*))?$/;
 const NUMBER = /^\d+$/;
 
 /**
- * One line of Jepsen's text log. `null`: it is no operation of a client, but the nemesis or something else that was logged.
+ * Parses one line of Jepsen's text log. Returns null if the line is not a client operation.
  * @throws {HistoryError}
  */
 export function parseLogLine(text: string, line: number): Event | null {
@@ -34,7 +34,7 @@ export function parseLogLine(text: string, line: number): Event | null {
 }
 
 /**
- * One line of `edn`: a map. `null`: it is blank, a comment, or no operation of a client.
+ * Parses one line of an EDN history. Returns null if the line is blank, a comment, or not a client operation.
  * @throws {HistoryError}
  */
 export function parseEdnLine(text: string, line: number): Event | null {
@@ -72,7 +72,7 @@ export function parseEdnLine(text: string, line: number): Event | null {
   };
 }
 
-/** `:ok` and `"ok"` are both ok. */
+/** Accepts a keyword or a string, so `:ok` and `"ok"` both return "ok". */
 function nameOf(value: EdnValue | undefined): string | null {
   if (value instanceof EdnName) return value.text.replace(/^:/, "");
   return typeof value === "string" ? value : null;
@@ -98,12 +98,12 @@ const EXTENSIONS: Readonly<Record<string, Format>> = {
   edn: "edn",
 };
 
-/** The format that a file's name promises, if it does: `.log` and `.txt` can be anything. */
+/** Infers the format from the file extension. Returns null for an ambiguous one such as `.log` or `.txt`. */
 export function formatOfName(path: string): Format | null {
   return EXTENSIONS[/\.(?<end>\w+)$/.exec(path)?.groups?.["end"]?.toLowerCase() ?? ""] ?? null;
 }
 
-/** The format that a line is in, if it can be told. */
+/** Infers the format from one line, or returns null. */
 export function formatOfLine(line: string): Format | null {
   if (LOG_LINE.test(line.trimEnd())) return "jepsen-log";
   if (/^\s*\{\s*(?:"|\})/.test(line)) return "jsonl";

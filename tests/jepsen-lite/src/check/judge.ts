@@ -22,7 +22,7 @@ import type { Format } from "./formats.js";
 export type ModelName = "register" | "kv" | "append";
 export const MODELS: readonly ModelName[] = ["register", "kv", "append"];
 
-/** Operations that a model judges. */
+/** The operations that each model supports. */
 const KINDS: Readonly<Record<ModelName, readonly Operation["op"][]>> = {
   register: ["read", "write", "cas"],
   kv: ["get", "put", "append", "delete"],
@@ -30,17 +30,17 @@ const KINDS: Readonly<Record<ModelName, readonly Operation["op"][]>> = {
 };
 
 export interface Judgement {
-  /** `null`: a limit ended the search before it was certain. */
+  /** Null if the search reached a limit before it had a verdict. */
   readonly ok: boolean | null;
-  /** What was judged, in one line. */
+  /** A one-line summary of the history. */
   readonly summary: string;
-  /** What is wrong, or undecided, for people. Empty when nothing is. */
+  /** A readable account of the violation or the undecided keys. It is empty on success. */
   readonly explanation: string;
-  /** The operations that are impossible together. */
+  /** The operations that contradict each other. */
   readonly offending: readonly Operation[];
 }
 
-/** @throws {HistoryError} the history has operations that the model does not know. */
+/** @throws {HistoryError} if the history contains an operation that the model does not support. */
 export function judge(
   history: readonly Operation[],
   model: ModelName,
@@ -63,7 +63,7 @@ export function judge(
       history,
       checkLinearizability(history as RegisterOperation[], registerModel, options),
     );
-  // Only our own format tells a missing key from an empty string, and facts such as revisions.
+  // Only our own format records revisions and distinguishes a missing key from an empty string.
   if (options.format === "jsonl" && !history.some(({ op }) => op === "append"))
     return judgeObjects(history, checkLinearizability(history as KvOperation[], kvModel, options));
   return judgeObjects(history, checkLinearizability(history as StringOperation[], stringModel, options));

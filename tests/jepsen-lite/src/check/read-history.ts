@@ -10,18 +10,17 @@ export interface ReadHistory {
   readonly history: Operation[];
 }
 
-/** Takes lines in one format, gives the history. */
 interface LineReader {
   add(text: string, line: number): void;
   finish(): Operation[];
 }
 
-/** Lines that may come before the first one that shows the format of a file. */
+/** The maximum number of lines read to detect a file's format. */
 const LOOKED_AT_MAX = 10_000;
 
 /**
- * Reads a file line by line. Without a `format` it is told by the name, else by the first line that can be.
- * @throws {HistoryError} names the first line that is wrong; or nothing in the file is an operation.
+ * Reads a history file. If `format` is null, it is inferred from the file name, or failing that from the contents.
+ * @throws {HistoryError} if a line is malformed or the file contains no operations.
  */
 export async function readHistory(path: string, format: Format | null): Promise<ReadHistory> {
   let known = format ?? formatOfName(path);
@@ -51,7 +50,7 @@ export async function readHistory(path: string, format: Format | null): Promise<
   return { format: known, history };
 }
 
-/** Ends of lines may be those of Unix or of Windows; a byte order mark is passed over. */
+/** Accepts Unix and Windows line endings, and skips a byte order mark. */
 async function* linesOf(path: string): AsyncGenerator<string> {
   let rest = "";
   let isFirst = true;

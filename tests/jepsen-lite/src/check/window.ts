@@ -2,12 +2,12 @@ import { summarize } from "@raftkv/checker";
 import type { Operation } from "@raftkv/checker";
 import type { ReportOperation } from "../report/run-report.js";
 
-/** So many operations around an offending window still help to understand it. */
+/** The maximum number of operations drawn in addition to the offending ones. */
 const AROUND_MAX = 120;
 
 /**
- * The operations to draw: those that are impossible together, and what else went on meanwhile with the same objects; all of
- * them, when nothing is wrong and they are few.
+ * Returns the operations to draw: the offending ones, and concurrent operations on the same keys. A correct history is
+ * drawn in full if it is short.
  */
 export function windowOf(history: readonly Operation[], offending: readonly Operation[]): ReportOperation[] {
   const marked = new Set(offending);
@@ -24,7 +24,7 @@ export function windowOf(history: readonly Operation[], offending: readonly Oper
       operation.call <= to &&
       (operation.return ?? Number.POSITIVE_INFINITY) >= from,
   );
-  // Of what stayed open long before, only the last may matter to a reader.
+  // The most recent operations are the most relevant to a reader.
   const shown = others.slice(-AROUND_MAX);
   const drawn = history.filter((operation) => marked.has(operation) || shown.includes(operation));
   return drawn

@@ -38,7 +38,7 @@ describe("real processes, killed with SIGKILL", () => {
     await nodes.close({ keep: failed });
   });
 
-  // This one comes first: only in an empty cluster does the floor tell what was compacted.
+  // This test must run first, because its check of the compaction floor assumes an empty cluster.
   itLong("watches see every event once, in order, over killed leaders and a compaction (F6)", async () => {
     const verdict = await watchOverChanges(nodes, { keys: KEYS, readers: READERS, log: silent });
     expect(verdict.wrong).to.deep.equal([]);

@@ -6,10 +6,10 @@ import { Writers } from "./writers.js";
 const TIMEOUT_MS = 10_000;
 
 export interface KillLeaderOptions {
-  /** The loop goes on until so many are acknowledged. */
+  /** The loop runs until this many puts are acknowledged. */
   readonly puts: number;
   readonly kills: number;
-  /** The loop pauses so long between two puts while a node starts, and leaves the processors to it. */
+  /** The pause between puts while a node starts, which leaves processor time for that node. */
   readonly startPauseMs: number;
   readonly log: (line: string) => void;
 }
@@ -17,12 +17,12 @@ export interface KillLeaderOptions {
 export interface KillAllOptions {
   readonly rounds: number;
   readonly writers: number;
-  /** Puts that must be acknowledged between two kills. */
+  /** The number of puts that must be acknowledged between two kills. */
   readonly putsBetween: number;
   readonly log: (line: string) => void;
 }
 
-/** One loop puts keys; meanwhile the leader is killed with SIGKILL and started again, several times. */
+/** Repeatedly kills and restarts the leader while one client puts keys in a loop. */
 export function killLeader(nodes: NodeProcesses, options: KillLeaderOptions): Promise<Verdict> {
   const { kills, log, puts, startPauseMs } = options;
   return underLoad(nodes, { prefix: "leader/", count: 1 }, async (writers) => {
@@ -31,7 +31,7 @@ export function killLeader(nodes: NodeProcesses, options: KillLeaderOptions): Pr
       const { name } = await nodes.leader();
       log(`kill ${kill}: ${name} leads and is killed, ${writers.acknowledged.size} puts are acknowledged`);
       await nodes.kill(name);
-      // It stays away until the other two have shown that they go on without it.
+      // The node stays down until the other two have made progress without it.
       await writers.untilAcknowledged(writers.acknowledged.size + Math.floor(puts / 20));
       writers.pauseMs = startPauseMs;
       nodes.spawn(name);
@@ -42,7 +42,7 @@ export function killLeader(nodes: NodeProcesses, options: KillLeaderOptions): Pr
   });
 }
 
-/** All nodes are killed with SIGKILL in the same moment under load, and started again; several times over. */
+/** Repeatedly kills all nodes at once under load, and restarts them. */
 export function killAll(nodes: NodeProcesses, options: KillAllOptions): Promise<Verdict> {
   const { log, putsBetween, rounds } = options;
   return underLoad(nodes, { prefix: "all/", count: options.writers }, async (writers) => {

@@ -12,24 +12,22 @@ import type { Writers } from "./writers.js";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Reads of one client that are under way at the same time. */
 const READS_AT_ONCE = 500;
 
-/** What a run showed. All lists are empty and all flags true when the promises held. */
 export interface Verdict {
   readonly acknowledged: number;
   readonly operations: number;
   readonly errors: Readonly<Record<string, number>>;
   readonly longestStallMs: number;
-  /** `node: key` for every acknowledged put that a replica does not show. */
+  /** One `node: key` string for each acknowledged put that a replica lacks. */
   readonly missing: readonly string[];
   readonly hashes: Readonly<Record<string, string>>;
   readonly equal: boolean;
-  /** Null when the history is linearizable; else what was found, for people. */
+  /** A description of the violation, or null if the history is linearizable. */
   readonly anomaly: string | null;
 }
 
-/** Waits until the replicas agree, then compares everything that was promised with what each of them holds. */
+/** Waits for the replicas to converge, then checks that each one holds every acknowledged put. */
 async function judge(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
   const statuses = await nodes.converged(nodes.names);
   const missing: string[] = [];
@@ -51,7 +49,7 @@ export function isKept(verdict: Verdict): boolean {
   return verdict.missing.length === 0 && verdict.equal && verdict.anomaly === null;
 }
 
-/** Judges the run. A history that broke a promise is written beside the directories of the nodes. */
+/** Checks the run. If it failed, the history is saved next to the nodes' directories. */
 export async function conclude(nodes: NodeProcesses, writers: Writers): Promise<Verdict> {
   let kept = false;
   try {
@@ -63,7 +61,7 @@ export async function conclude(nodes: NodeProcesses, writers: Writers): Promise<
   }
 }
 
-/** Each replica is asked for what it holds itself: a linearizable read would ask the leader for the rest. */
+/** Uses serializable reads, so that the replica answers from its own store without consulting the leader. */
 async function missingOn(
   nodes: NodeProcesses,
   name: string,

@@ -7,19 +7,18 @@ import { until } from "@raftkv/kit";
 
 export interface WritersOptions {
   readonly endpoints: readonly string[];
-  /** Writers at the same time; each writes one key after the other. */
+  /** The number of concurrent writers. Each has one request in flight. */
   readonly writers: number;
-  /** All their keys begin with it. */
   readonly prefix: string;
   readonly timeoutMs: number;
 }
 
 /**
- * Clients that put and remember what they were told. Every key is written once with a value of its own, and beside it each
- * writer keeps rewriting and reading a few shared keys, so that the history says something about order too.
+ * Clients that put keys and record the responses. Each unique key is written once, so a lost write is detectable. The
+ * writers also update and read a few shared keys, so that the history tests ordering too.
  */
 export class Writers {
-  /** Each writer waits so long between two of its keys. */
+  /** Each writer's pause between two keys. */
   pauseMs = 0;
   readonly #options: WritersOptions;
   readonly #recorder = new HistoryRecorder();
@@ -37,7 +36,7 @@ export class Writers {
     this.#options = options;
   }
 
-  /** What was acknowledged: key to value. */
+  /** The acknowledged puts, as a map from key to value. */
   get acknowledged(): ReadonlyMap<string, string> {
     return this.#acknowledged;
   }
@@ -46,7 +45,7 @@ export class Writers {
     return this.#errors;
   }
 
-  /** The longest time without an acknowledgement, over all writers; one that still lasts counts as far as it got. */
+  /** The longest time in which no writer got an acknowledgement, including a stall that is still in progress. */
   get longestStallMs(): number {
     return Math.max(this.#longestStallMs, (this.#endedMs ?? performance.now()) - this.#lastAckMs);
   }
@@ -64,7 +63,7 @@ export class Writers {
     this.#running = this.#clients.map((client, writer) => this.#write(client, writer));
   }
 
-  /** Resolves when this many puts were acknowledged in all. @throws nothing is acknowledged any more. */
+  /** Resolves when `count` puts have been acknowledged in total. Throws if the writers stop making progress. */
   async untilAcknowledged(count: number): Promise<void> {
     while (this.#acknowledged.size < count) {
       const before = this.#acknowledged.size;
@@ -76,7 +75,7 @@ export class Writers {
     }
   }
 
-  /** Waits for the answers that are still to come. */
+  /** Waits for the requests in flight, then closes the clients. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#running);
@@ -142,7 +141,7 @@ export class Writers {
   #failed(id: number, error: unknown): void {
     if (!(error instanceof RaftKvError)) throw error;
     this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
-    // Only what certainly did nothing is a failure; the rest stays open to the end of the history (C1).
+    // An operation counts as failed only if it certainly had no effect. Otherwise it stays open in the history (C1).
     if (error.outcomeKnown) this.#recorder.fail(id);
     else this.#recorder.unknown(id);
   }

@@ -14,14 +14,14 @@ const KILLED_BY_LEVELDB: readonly unknown[] = ["SIGABRT", "SIGBUS", "SIGSEGV"];
 
 export interface AloneOptions {
   readonly structures: readonly Structure[];
-  /** For each structure, before the start and while the node runs. */
+  /** The number of flips for each structure, both before the start and while the node runs. */
   readonly places: number;
   readonly seed: number;
   readonly jobs: number;
   readonly onOutcome: (trial: Trial, outcome: Outcome) => void;
 }
 
-/** Flips one bit at a time in the directory of a node that has nobody to heal from. */
+/** Flips one bit per trial in the data directory of a single node, which has no peer to heal from. */
 export async function damageAlone({
   jobs,
   onOutcome,
@@ -49,7 +49,7 @@ export async function damageAlone({
   await Promise.all(Array.from({ length: jobs }, work));
 }
 
-/** The process that runs trials, which is started again when one has killed it. */
+/** Runs trials in a child process, and restarts the process if a trial kills it. */
 class Runner {
   readonly #bench: Bench;
   #child: ChildProcess | null = null;
@@ -71,7 +71,7 @@ class Runner {
     if (this.#child?.kill("SIGKILL") === true) await once(this.#child, "close");
   }
 
-  /** Resolves with the outcome, or with how the process ended. */
+  /** Resolves with the outcome, or with the signal or exit code if the process dies. */
   #ask(order: Trial | "start again"): Promise<Outcome | string> {
     const child = (this.#child ??= this.#start());
     const limit = setTimeout(() => child.kill("SIGKILL"), TRIAL_MS);

@@ -3,11 +3,11 @@ import type { Client, KeyValue } from "@raftkv/client";
 import { Random } from "@raftkv/kit";
 
 const KEYS = Array.from({ length: 30 }, (_, at) => `key/${String(at).padStart(2, "0")}`);
-/** Revision 1 is the new cluster's own. */
+/** A new cluster starts at revision 1. */
 const FIRST_REVISION = 2;
 export const TRANSACTIONS = 80;
 
-/** A put, or with the value null a deletion. */
+/** A put, or a deletion if the value is null. */
 interface Change {
   readonly key: string;
   readonly value: string | null;
@@ -16,15 +16,15 @@ interface Change {
 type Entry = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & { readonly value: string };
 type State = ReadonlyMap<string, Entry>;
 
-/** The node has served something else than was written. */
+/** The node returned data that differs from the data written. */
 export class WrongAnswer extends Error {
   override readonly name = "WrongAnswer";
 }
 
-/** Transactions that follow from a seed, and what every read must show of them. */
+/** A sequence of transactions generated from a seed, with the expected result of every read. */
 export class History {
   readonly #transactions: Change[][] = [];
-  /** Before the first transaction, and after each. */
+  /** The state before the first transaction and after each one. */
   readonly #states: State[] = [new Map()];
 
   constructor(seed: number) {
@@ -33,7 +33,7 @@ export class History {
       const state = new Map(this.#state(at));
       const keys = new Set(Array.from({ length: random.pick([1, 1, 2, 6]) }, () => random.pick(KEYS)));
       const changes = [...keys].map((key) => {
-        // Small values lie in the sorted tables too, large ones in LevelDB alone.
+        // Small values are also stored in the sorted tables, while large ones are stored only in LevelDB.
         const value = `${key} at ${at} `.padEnd(random.pick([0, 30, 30, 200, 200, 200, 2_000]), ".");
         return { key, value: state.has(key) && random.chance(0.2) ? null : value };
       });
@@ -43,7 +43,7 @@ export class History {
     }
   }
 
-  /** Writes the transactions [from, to). Every other key has the lease. */
+  /** Commits the transactions [from, to). Half of the keys are attached to `lease`. */
   async write(client: Client, lease: number, from: number, to: number): Promise<void> {
     for (const changes of this.#transactions.slice(from, to)) {
       const operations = changes.map(({ key, value }) =>
@@ -57,8 +57,8 @@ export class History {
   }
 
   /**
-   * Reads all keys at all revisions, and watches from the first, all at one time.
-   * @param wrong is told at once: a refusal of another read must not hide it.
+   * Concurrently reads all keys at all revisions and watches from the first revision.
+   * @param wrong is called for each wrong answer, so that an error from another read cannot hide it.
    */
   async read(client: Client, wrong: (answer: WrongAnswer) => void): Promise<void> {
     const reads = [
@@ -75,7 +75,7 @@ export class History {
     await Promise.all(reads);
   }
 
-  /** Overwrites every key, so that applying reads what was there. */
+  /** Overwrites every key, which makes the state machine read the previous values. */
   async overwrite(client: Client): Promise<void> {
     const puts = KEYS.map(async (key) => {
       const { previous } = await client.put(key, "new", { previous: true });
@@ -84,7 +84,7 @@ export class History {
     await Promise.all(puts);
   }
 
-  /** After so many transactions; null: after all. */
+  /** Returns the state after `count` transactions, or the final state if `count` is null. */
   #state(count: number | null): State {
     return this.#states[count ?? TRANSACTIONS] ?? new Map();
   }

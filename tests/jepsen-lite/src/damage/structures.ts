@@ -13,7 +13,7 @@ interface Span {
 
 type Find = (dataDir: string) => Span[] | Promise<Span[]>;
 
-/** Each kind of structure in a data directory, and where its bytes lie. */
+/** For each kind of structure in a data directory, a function that locates its bytes. */
 const FINDERS = {
   log: logSpans,
   "node.json": (dataDir) => wholeFiles(dataDir, /^node\.json$/),
@@ -32,8 +32,8 @@ export type Structure = keyof typeof FINDERS;
 export const STRUCTURES = Object.keys(FINDERS) as readonly Structure[];
 
 /**
- * Flips one bit of a structure in place, each of its bytes being as likely. Returns where; null if it has no bytes.
- * @throws {Error} a running node has removed the file meanwhile.
+ * Flips a uniformly chosen bit of a structure. Returns its location, or null if the structure is empty.
+ * @throws {Error} if a running node removes the file in the meantime.
  */
 export async function flipBit(dataDir: string, structure: Structure, random: Random): Promise<string | null> {
   const spans = await FINDERS[structure](dataDir);
@@ -74,13 +74,13 @@ function levelBlocks(dataDir: string, areData: boolean): Span[] {
         .filter(({ kind }) => (kind === "data") === areData)
         .map(({ from, to }) => ({ file, from, to }));
     } catch {
-      // It is being written, is gone, or is damaged already.
+      // The file is still being written, has been deleted, or is already damaged.
       return [];
     }
   });
 }
 
-/** Each segment from its header to the end of its last record. */
+/** Returns the used part of each segment, from its header to the end of its last record. */
 async function logSpans(dataDir: string): Promise<Span[]> {
   const ends = new Map<string, number>();
   await inspectLog({

@@ -1,4 +1,4 @@
-// Runs trials for `alone.ts` in a process of their own, since damage can make LevelDB kill it.
+// Runs the trials of `alone.ts` in a separate process, because damaged files can crash LevelDB.
 import { Trials } from "./trial.js";
 import type { Bench, Trial } from "./trial.js";
 

@@ -24,7 +24,7 @@ const SETTINGS = {
   logKeepEntries: "1",
 } as const;
 
-/** Where the trials of one process run, one after the other. */
+/** The directory, ports and seed that all trials of one process share. */
 export interface Bench {
   readonly dir: string;
   readonly ports: readonly number[];
@@ -44,7 +44,7 @@ export interface Outcome {
   readonly detail: string;
 }
 
-/** Runs a node alone in this process, on a copy of a prepared directory in which one bit is flipped. */
+/** Runs a single node in this process, on a copy of a prepared data directory with one bit flipped. */
 export class Trials {
   readonly #history: History;
   readonly #options: NodeOptions;
@@ -61,7 +61,7 @@ export class Trials {
     this.#prepared = join(dir, "prepared");
   }
 
-  /** Most of the history lies behind checkpoints and in no log any more. The rest is in the log, which is sealed (W3). */
+  /** Builds a data directory with most of the history in checkpoints and the rest in a sealed log (W3). */
   async prepare(): Promise<void> {
     if (existsSync(this.#prepared)) return;
     const { dataDir } = this.#options;
@@ -76,7 +76,7 @@ export class Trials {
     await client.close();
     await untilSealed(dataDir);
     await node.kill();
-    // With this mark a start verifies LevelDB's tables, and no read would meet their damage.
+    // With this marker file, startup would verify LevelDB's tables, and no read would ever hit the damage.
     rmSync(join(dataDir, "groups", "1", "running"));
     renameSync(dataDir, this.#prepared);
   }
@@ -96,12 +96,12 @@ export class Trials {
     let outcome: Outcome | null = null;
     if (when === "before the start") await flip();
     else outcome = await this.#live({ onServing: flip, writes: false });
-    // Some files are read only by a start.
+    // Some files are read only at startup.
     if (outcome === null || outcome.kind === "no harm") outcome = await this.#live({ writes: true });
     return { ...outcome, detail: `${place}: ${outcome.detail}` };
   }
 
-  /** LevelDB has killed the process of the last trial: the next start must say why. */
+  /** Restarts the node after LevelDB crashed in the last trial. The node must exit and report the cause. */
   async startAgain(): Promise<Outcome> {
     const { detail, kind } = await this.#live({ writes: false });
     return {
@@ -128,7 +128,7 @@ export class Trials {
       if (plan.writes) await Promise.race([node.ended, this.#history.overwrite(client)]);
       return { kind: "no harm", detail: "" };
     } catch (error) {
-      // What the node has sent before its end is judged too.
+      // Wait for the responses that the node sent before it exited, so that they are checked too.
       await node?.kill().catch(() => undefined);
       await client?.close();
       const isRefused = exitCodeOf(error) === DAMAGED_EXIT && wrong.length === 0;

@@ -28,7 +28,7 @@ const ROUNDS: readonly Round[] = [
   { structure: "LevelDB manifest", whose: "a follower", isRunning: false },
 ];
 
-/** Damages the stores of three processes by turns while clients write. Returns what went wrong. */
+/** Damages the stores of three nodes in turn while clients write. Returns the problems found. */
 export async function damageUnderLoad(seed: number, log: (line: string) => void): Promise<string[]> {
   const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV });
   const random = new Random(seed);
@@ -61,7 +61,7 @@ export async function damageUnderLoad(seed: number, log: (line: string) => void)
   return load.wrong;
 }
 
-/** Flips bits until one does harm, and waits until the node has healed. Returns how many that took. */
+/** Flips bits until the node detects damage and heals itself. Returns the number of flips. */
 async function damage(nodes: NodeProcesses, name: string, round: Round, random: Random): Promise<number> {
   const http = (path: string): Promise<string> =>
     fetch(`http://${nodes.endpoint(name)}${path}`, { signal: AbortSignal.timeout(LIMIT_MS) })
@@ -70,7 +70,7 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
   const healed = async (): Promise<number> =>
     Number(/^raftkv_store_healed_total\S* (\d+)$/m.exec(await http("/metrics"))?.[1]);
   const serves = async (): Promise<true | null> => {
-    // A supervisor starts a node again that LevelDB has killed, but none that has refused.
+    // Like a supervisor, restart a node that LevelDB crashed, but not a node that exited with an error.
     if (!nodes.running(name) && (await nodes.ended(name)).signal !== null) {
       nodes.spawn(name);
       before = 0;
@@ -82,7 +82,7 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
     if (!round.isRunning) await nodes.stop(name);
     await flipBit(nodes.dataDir(name), round.structure, random).catch(() => null);
     if (!round.isRunning) nodes.spawn(name);
-    // A snapshot reads all of the store.
+    // A snapshot reads the whole store.
     else await http("/v1/snapshot?consistency=serializable");
     await until(`${name} serves`, serves, { limitMs: LIMIT_MS, everyMs: 50 });
     if ((await healed()) > before) return flips;
@@ -90,7 +90,7 @@ async function damage(nodes: NodeProcesses, name: string, round: Round, random: 
   throw new Error(`${name} has noticed no damage in ${round.structure}`);
 }
 
-/** Clients that put keys of their own, and one that watches all of them from the first revision. */
+/** Clients that each put their own keys, while one watch follows all keys from the first revision. */
 class Load {
   /** The revision of each key. */
   readonly acknowledged = new Map<string, number>();

@@ -11,16 +11,16 @@ import type { SmallFileSystem } from "../harness/small-file-system.js";
 const MIB = 1024 * 1024;
 const VALUE_BYTES = 4096;
 const WRITERS = 16;
-/** A client sends a put that finds no room again until its time is over, so each refusal takes all of that time. */
+/** The client retries NO_SPACE until its timeout, so every rejected put takes this long. */
 const FIRST_TRY_MS = 1_000;
 
-/** What was acknowledged, and what became of the rest. */
+/** The acknowledged puts, and the error codes of the others. */
 interface Filled {
   readonly kept: Map<string, Buffer>;
   readonly refusals: string[];
 }
 
-/** A put that reached no leader in its short time gets a patient second try, and that one counts. */
+/** Puts with a short timeout. If no leader was reached in that time, retries with the default timeout. */
 async function put(client: Client, key: string, value: Buffer): Promise<void> {
   try {
     await client.put(key, value, { timeoutMs: FIRST_TRY_MS });
@@ -30,7 +30,7 @@ async function put(client: Client, key: string, value: Buffer): Promise<void> {
   }
 }
 
-/** The disk has room for these, so each must be taken. How many `fill` adds depends on when the nodes look at their disks. */
+/** Puts keys that must fit. `fill` cannot guarantee any, since it depends on when the nodes check their disks. */
 async function putInRoom(client: Client, { kept }: Filled, prefix: string, count: number): Promise<void> {
   for (let i = 0; i < count; i += 1) {
     const [key, value] = [`filled/${prefix}/${i}`, randomBytes(VALUE_BYTES)];
@@ -39,7 +39,7 @@ async function putInRoom(client: Client, { kept }: Filled, prefix: string, count
   }
 }
 
-/** Puts until every writer was refused. */
+/** Puts keys until every writer has been rejected with NO_SPACE. */
 async function fill(client: Client, filled: Filled, prefix: string): Promise<void> {
   const write = async (writer: number): Promise<void> => {
     for (let i = 0; ; i += 1) {

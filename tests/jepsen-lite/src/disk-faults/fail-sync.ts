@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-/** The source stands with the others; what is compiled is beside this file's output. */
+/** The build does not copy C files, so this path points back into `src`. */
 const SOURCE = fileURLToPath(new URL("../../src/disk-faults/fail-sync.c", import.meta.url));
 
-/** Compiles the shim into `target`. Returns why it cannot be had here, or null. */
+/** Compiles the shim to `target`. Returns null on success, or the reason why it cannot be built. */
 export function compileShim(target: string): string | null {
   if (process.platform !== "linux") return `LD_PRELOAD is for Linux, this is ${process.platform}`;
   const { error, status, stderr } = spawnSync(

@@ -36,7 +36,7 @@ describe("a node process whose disk fails to sync the log (W1)", () => {
         await client.put(`k${i}`, `v${i}`);
         kept.add(i);
       } catch (error) {
-        // In flight when the process went: sent, and not answered any more.
+        // The put was in flight when the process exited.
         expect((error as { code: string }).code).to.equal("OUTCOME_UNKNOWN");
       }
     }

@@ -2,7 +2,7 @@ import { until } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
 import { EtcdProcesses } from "../etcd/etcd-processes.js";
 
-/** Three members of etcd or of raftkv. */
+/** A three-member cluster of either etcd or raftkv. */
 export interface Cluster {
   readonly endpoints: readonly string[];
   kill(endpoint: string): Promise<unknown>;
@@ -15,7 +15,7 @@ export async function startEtcd(program: string): Promise<Cluster> {
 }
 
 export async function startRaftkv(): Promise<Cluster> {
-  // That is etcd's own election timeout.
+  // This matches etcd's default election timeout.
   const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: { RAFTKV_ELECTION_TIMEOUT_MS: "1000" } });
   return {
     endpoints: nodes.endpoints,
@@ -31,7 +31,7 @@ async function post(endpoint: string, path: string, body: string): Promise<unkno
   return response.json();
 }
 
-/** Waits until all these members serve and one of them leads, and returns its endpoint. */
+/** Waits until all these members serve requests and one of them leads. Returns the leader's endpoint. */
 export function leaderAmong(endpoints: readonly string[]): Promise<string> {
   const look = async (): Promise<string | null> => {
     let leading: string | null = null;

@@ -13,12 +13,12 @@ type Command = readonly [program: string, ...args: string[]];
 
 interface Language {
   readonly name: string;
-  /** Succeeds when the language is there. */
+  /** A command that succeeds if the language is installed. */
   readonly probe: Command;
   readonly needs: string;
-  /** These run once, in the language's folder of the cache. */
+  /** Commands that run once, in the language's cache folder. */
   readonly install: readonly Command[];
-  /** What runs a file that has been copied to that folder. */
+  /** Returns the command that runs `file`, which has been copied to the cache folder. */
   command(file: string, folder: string): Promise<Command>;
 }
 
@@ -36,7 +36,7 @@ const NODE: Language = {
   command: async (file) => [process.execPath, file],
 };
 
-// The code that etcd3 has generated from etcd's messages loads with no later protobuf, and its locks wait with no later tenacity.
+// etcd3's generated code does not load with a newer protobuf, and its locks cannot wait with a newer tenacity.
 const PYTHON_PACKAGES = [
   "etcd3==0.12.0",
   "protobuf<3.21",
@@ -77,16 +77,16 @@ export const ALL_PROGRAMS: readonly Program[] = [
   { name: "clientv3", language: GO, file: "clientv3.go" },
 ];
 
-/** It runs against raftkv alone; see `restarts.ts`. */
+/** This program runs against raftkv only; see `restarts.ts`. */
 export const RESTARTS: Program = { name: "restarts", language: GO, file: "restarts.go" };
 
-/** Why the program cannot run here, or null. */
+/** Returns the reason why the program cannot run on this machine, or null. */
 export function languageMissing({ language }: Program): string | null {
   const [program, ...args] = language.probe;
   return spawnSync(program, args).status === 0 ? null : `it needs ${language.needs}`;
 }
 
-/** Installs the program's library unless the cache has it, and returns the command that runs the program. */
+/** Installs the program's library unless it is cached, and returns the command that runs the program. */
 export async function prepare({ file, language }: Program, log: (line: string) => void): Promise<Command> {
   const version = createHash("sha256").update(JSON.stringify(language.install)).digest("hex").slice(0, 8);
   const folder = join(CACHE, `${language.name}-${version}`);

@@ -5,7 +5,7 @@ import type { Id } from "@raftkv/etcd";
 import { httpGet, until } from "@raftkv/kit";
 
 const TTL_SECONDS = 15;
-/** As clientv3 does it. */
+/** clientv3 renews a lease at the same interval. */
 const RENEW_EVERY_MS = (TTL_SECONDS * 1_000) / 3;
 const PUTS_A_SECOND = 100;
 const PROBE_EVERY_MS = 50;
@@ -19,21 +19,20 @@ export interface Size {
 }
 
 export interface Figures {
-  /** Resident bytes of the largest member: before the load, at its highest, and at the end. */
+  /** The resident size of the largest member, in bytes. */
   readonly memory: { readonly before: number; readonly peak: number; readonly last: number };
-  /** The highest p99 and maximum of a member between two samples. etcd has no event loop. */
+  /** The worst event-loop lag of any member in any sampling interval. It is null for etcd. */
   readonly loopLagMs: { readonly p99: number; readonly max: number } | null;
-  /** Of a read that a member answers alone, which is the lag that both have. */
+  /** The latencies of serializable reads, which measure lag in a way that works for both systems. */
   readonly readMs: readonly number[];
   readonly eventMs: readonly number[];
   readonly puts: number;
-  /** What went wrong. */
   readonly findings: readonly string[];
 }
 
 const keyOf = (watch: number): Buffer => Buffer.from(`watched/${watch}`);
 
-/** Holds watches and leases at all members for a time, while some of the watched keys change. Each stream has its own connection. */
+/** Holds watches and leases on all members while the watched keys change. Each stream has its own connection. */
 export class ManyWatches {
   readonly #endpoints: readonly string[];
   readonly #size: Size;
@@ -41,7 +40,7 @@ export class ManyWatches {
   readonly #findings = new Set<string>();
   readonly #readMs: number[] = [];
   readonly #eventMs: number[] = [];
-  /** When each put was sent whose event has not come, by its value. */
+  /** The send time of each put whose event has not arrived yet, indexed by the put's value. */
   readonly #sentMs = new Map<string, number>();
   readonly #end = new AbortController();
   #puts = 0;
@@ -70,7 +69,7 @@ export class ManyWatches {
     const before = await this.#sample();
     await Promise.all(this.#clients.map((client, at) => this.#watch(client, this.#share(watches, at))));
     await Promise.all(this.#clients.map((client, at) => this.#hold(client, this.#share(leases, at).length)));
-    // This one has the lag of the start.
+    // Discard one sample, which includes the lag caused by the setup.
     await this.#sample();
     const samples: Sample[] = [];
     const endMs = performance.now() + seconds * 1_000;
@@ -105,7 +104,7 @@ export class ManyWatches {
     };
   }
 
-  /** The numbers below `total` that fall to one stream. */
+  /** Returns the numbers below `total` that are assigned to `stream`. */
   #share(total: number, stream: number): number[] {
     const { streams } = this.#size;
     return Array.from({ length: Math.ceil((total - stream) / streams) }, (_, at) => stream + at * streams);
@@ -172,7 +171,7 @@ export class ManyWatches {
     this.#readMs.push(performance.now() - startMs);
   }
 
-  /** The highest of all members. To read the lag of the event loop resets it. */
+  /** Returns each metric's maximum over all members. Reading the event-loop lag resets it. */
   async #sample(): Promise<Sample> {
     const pages = await Promise.all(this.#endpoints.map((endpoint) => httpGet(endpoint, "/metrics")));
     const most = (name: string): number => {

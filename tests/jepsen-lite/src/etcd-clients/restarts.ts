@@ -7,7 +7,7 @@ import type { NodeProcesses } from "@raftkv/kit/cluster";
 const ROUNDS = 10;
 const RUN_MS_MAX = 600_000;
 
-/** A line of `programs/restarts.go`. */
+/** One output line of `programs/restarts.go`. */
 interface Report {
   readonly done: number;
   readonly failures: Readonly<Record<string, number>>;
@@ -16,7 +16,7 @@ interface Report {
 interface Trial {
   readonly mode: "watches" | "puts";
   readonly summary: (done: number, failed: number) => string;
-  /** Ends one member, and returns its name. */
+  /** Stops or kills one member, and returns its name. */
   end(nodes: NodeProcesses, leader: string, round: number): Promise<string>;
 }
 
@@ -42,7 +42,7 @@ const TRIALS: readonly Trial[] = [
   },
 ];
 
-/** Tells whether clientv3 sits out killed leaders and planned stops of nodes with their default settings. */
+/** Returns whether clientv3 survives killed leaders and planned stops on nodes with default settings. */
 export async function checkRestarts(program: string, log: (line: string) => void): Promise<boolean> {
   const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
   try {
@@ -66,7 +66,7 @@ async function run(
     killSignal: "SIGKILL",
   });
   const leaveAtExit = atExit(() => child.kill("SIGKILL"));
-  // A program that has ended is told by the end of its output.
+  // If the program exits, `report` notices that its output has ended.
   child.stdin.on("error", () => undefined);
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   let failed = 0;

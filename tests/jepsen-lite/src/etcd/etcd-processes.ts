@@ -7,18 +7,18 @@ import { join } from "node:path";
 import { atExit, until } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
 
-/** Why the check cannot run here, or null. */
+/** Returns a message if etcd is not installed, or null. */
 export function etcdMissing(program: string): string | null {
   const { error } = spawnSync(program, ["--version"]);
   return error === undefined ? null : `${program} is not installed (Debian: apt-get install etcd-server)`;
 }
 
-/** Such as `3.6.5`, of etcd or of etcdctl. */
+/** Returns the version of etcd or etcdctl, such as `3.6.5`. */
 export function versionOf(program: string, argument = "--version"): string {
   return /\d+\.\d+\.\d+/.exec(spawnSync(program, [argument], { encoding: "utf8" }).stdout)?.[0] ?? "unknown";
 }
 
-/** A real etcd cluster on loopback, whose members are named n1, n2 and so on. It ends with this process. */
+/** A real etcd cluster on loopback, with members n1, n2 and so on. It is killed when this process exits. */
 export class EtcdProcesses {
   readonly endpoints: readonly string[];
   readonly peers: readonly string[];
@@ -50,7 +50,7 @@ export class EtcdProcesses {
     });
   }
 
-  /** Resolves when every member serves. */
+  /** Resolves when every member serves requests. */
   static async start(program: string, members: number): Promise<EtcdProcesses> {
     const etcd = new EtcdProcesses(program, await freePorts(2 * members));
     try {
@@ -66,7 +66,7 @@ export class EtcdProcesses {
     return etcd;
   }
 
-  /** Sends SIGKILL, and resolves when the member is gone. */
+  /** Sends SIGKILL, and resolves when the member has exited. */
   async kill(endpoint: string): Promise<void> {
     const member = this.#processes[this.endpoints.indexOf(endpoint)];
     if (member?.kill("SIGKILL") === true) await once(member, "close");

@@ -1,15 +1,18 @@
 import { EtcdProcesses } from "./etcd-processes.js";
 import type { Request } from "./requests.js";
 
-/** The gateway's JSON, where numbers are strings and what is 0 or empty is left out. Of its headers the outermost revision is left. */
+/**
+ * A response in the gateway's JSON, which writes numbers as strings and omits zero or empty fields. All headers are
+ * removed, and only the top-level revision is kept.
+ */
 export interface Answer {
   readonly revision?: string | null;
-  /** By the names that raftkv has. */
+  /** The error, translated to raftkv's error code. */
   readonly error?: string;
   readonly [field: string]: unknown;
 }
 
-/** Any other is no answer that raftkv could give, and so a difference. */
+/** raftkv has no equivalent of any other etcd error, so any other error counts as a difference. */
 const ERRORS: Readonly<Record<string, string>> = {
   "etcdserver: mvcc: required revision has been compacted": "COMPACTED",
   "etcdserver: mvcc: required revision is a future revision": "FUTURE_REVISION",
@@ -17,7 +20,7 @@ const ERRORS: Readonly<Record<string, string>> = {
   "etcdserver: duplicate key given in txn request": "INVALID_ARGUMENT",
 };
 
-/** Asks the first member through the JSON gateway. */
+/** A single etcd member, queried through its JSON gateway. */
 export class Etcd {
   readonly #processes: EtcdProcesses;
   readonly #url: string;
@@ -44,7 +47,7 @@ export class Etcd {
     return this.#processes.stop();
   }
 
-  /** Each message is a line. */
+  /** The gateway streams one message per line. */
   async #watch(body: object, untilRevision: number): Promise<Answer> {
     const events: { kv: { mod_revision: string } }[] = [];
     let rest = "";
@@ -67,7 +70,7 @@ export class Etcd {
   }
 }
 
-/** Those that each operation of a transaction has. */
+/** Removes the header that etcd adds to each operation of a transaction. */
 function withoutHeaders(answer: object): unknown {
   return JSON.parse(
     JSON.stringify(answer, (name, value: unknown) => (name === "header" ? undefined : value)),

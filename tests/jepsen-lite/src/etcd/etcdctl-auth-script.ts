@@ -1,7 +1,7 @@
 const ROOT = "--user=root:rootpw";
 const ANN = "--user=ann:annpw";
 
-/** The part of `check etcdctl` about users, in the form of etcdctl-script.ts. It leaves authentication off. */
+/** The authentication part of the script in etcdctl-script.ts. It disables authentication again at the end. */
 export const AUTH_TEXT = String.raw`
 user add root:rootpw
 user add root:other

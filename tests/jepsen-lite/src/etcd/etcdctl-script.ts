@@ -1,15 +1,17 @@
 import { AUTH_TEXT } from "./etcdctl-auth-script.js";
 
 /**
- * What `check etcdctl` types, one command a line. Words are split at blanks, but not within '…'. Behind ` # ` stand remarks, split by `; `:
+ * The commands that `check etcdctl` runs, one per line. Arguments are split at spaces, except inside '…'. A command may
+ * be followed by ` # ` and a list of remarks separated by `; `:
  *
- * - `in TEXT`: standard input, with `|` for the end of a line.
- * - `as NAME`: the hexadecimal id in the output is `$NAME` from now on. `$N1` to `$N3` are the members, `$ALL` their endpoints.
- * - `lines N`: the command does not end by itself, and is ended behind so many lines of output.
- * - `sorted`: the order of lines follows ids or timing, and does not count.
- * - `new`: only etcdctl 3.6 has the command.
- * - `unseen`: the output depends on who leads, so only the exit status counts.
- * - `differs: TEXT`: the output is not etcd's, for a reason that docs/reference/etcd.md gives with this text. The exit status still counts.
+ * - `in TEXT`: TEXT is the standard input, with `|` for a newline.
+ * - `as NAME`: the hexadecimal id in the output becomes `$NAME`. `$N1` to `$N3` are the member ids, and `$ALL` is the
+ * list of endpoints.
+ * - `lines N`: the command never exits, so it is interrupted after N lines of output.
+ * - `sorted`: the lines are sorted before comparison, because their order depends on ids or timing.
+ * - `new`: the command requires etcdctl 3.6.
+ * - `unseen`: the output depends on which member leads, so only the exit status is compared.
+ * - `differs: TEXT`: the output may differ if docs/reference/etcd.md contains TEXT. The exit status must still match.
  */
 const TEXT = String.raw`
 get nothing

@@ -6,7 +6,7 @@ import type { Step } from "./etcdctl-script.js";
 const COMMAND_MS_MAX = 30_000;
 
 export interface Outcome {
-  /** Null for a command that had to be ended. */
+  /** Null if the command had to be interrupted. */
   readonly status: number | null;
   readonly output: string;
 }
@@ -14,13 +14,13 @@ export interface Outcome {
 export interface Target {
   readonly endpoints: readonly string[];
   readonly peers: readonly string[];
-  /** Two addresses where nothing listens. */
+  /** Two unused addresses. */
   readonly spare: readonly string[];
-  /** Where a snapshot may be saved. */
+  /** The path to which a snapshot is saved. */
   readonly file: string;
 }
 
-/** Runs etcdctl against one cluster, and replaces what is that cluster's own in the output by names: ids, addresses, times. */
+/** Runs etcdctl against one cluster, and replaces the ids, addresses and times in its output with placeholders. */
 export class EtcdctlSession {
   readonly #program: string;
   readonly #target: Target;
@@ -75,7 +75,7 @@ export class EtcdctlSession {
     let wasEnded = false;
     child.stdout.setEncoding("utf8").on("data", (text: string) => {
       stdout += text;
-      // An interrupt, so that a candidate resigns.
+      // SIGINT makes `etcdctl elect` resign before it exits.
       if (lines !== null && !wasEnded && stdout.split("\n").length > lines) wasEnded = child.kill("SIGINT");
     });
     child.stderr.setEncoding("utf8").on("data", (text: string) => (stderr += text));
@@ -83,7 +83,7 @@ export class EtcdctlSession {
     if (lines === null) child.stdin.end();
     const [status] = (await once(child, "close")) as [number | null];
     if (wasEnded) return { status: null, output: stdout.split("\n", lines ?? 0).join("\n") };
-    // The client's own log has its times and the addresses of its memory.
+    // Drop the client's own log lines, which contain timestamps and memory addresses.
     return { status: status ?? -1, output: stdout + stderr.replace(/^\{"level":.*\n/gm, "") };
   }
 
@@ -91,7 +91,7 @@ export class EtcdctlSession {
     let text = output;
     for (const [name, value] of this.#texts) text = text.replaceAll(value, `$${name}`);
     for (const [name, id] of this.#ids) {
-      // A lease of raftkv has a small number, which counts as its id only in such a place.
+      // raftkv's lease ids are small numbers, so they are replaced only where a lease id is expected.
       const hex = id.toString(16);
       const pattern = name.startsWith("L")
         ? `\\b${hex.padStart(16, "0")}\\b|(?<="(?:lease|ID|id)":)${id}\\b`

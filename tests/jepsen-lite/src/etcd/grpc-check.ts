@@ -9,9 +9,9 @@ import type { GrpcRequest } from "./grpc-requests.js";
 
 const SHOWN_MAX = 15;
 const CALL_MS_MAX = 30_000;
-/** What two clusters need not agree on. */
+/** Fields that legitimately differ between two clusters. */
 const OWN = new Set(["cluster_id", "member_id", "raft_term"]);
-/** A lease's keys come in no order, and leases in that of their expiry. */
+/** A lease's keys are unordered, and leases are listed by expiry time, so both are sorted first. */
 const UNORDERED = new Set(["keys", "leases"]);
 
 export interface GrpcCheck {
@@ -20,7 +20,7 @@ export interface GrpcCheck {
   readonly program: string;
 }
 
-/** Sends the same random requests to both over gRPC. Returns whether all answers were the same, in every field, status code and text. */
+/** Sends the same random gRPC requests to etcd and raftkv. Returns whether all responses and errors matched. */
 export async function sameOverGrpc(check: GrpcCheck, log: (line: string) => void): Promise<boolean> {
   const etcd = await EtcdProcesses.start(check.program, 1);
   try {
@@ -52,7 +52,7 @@ async function compare(
   for (let at = 1; at <= operations; at += 1) {
     const request = requests.next();
     const { body, method } = request;
-    // etcd 3.4 answers a request for progress at once, so nothing tells that a watch has had all its events.
+    // etcd 3.4 answers a progress request immediately, so there is no way to know that a watch has caught up.
     if (method === "watch" && isOld) continue;
     asked.push(`${at}: ${typeof method === "string" ? method : method.path} ${text(body)}`);
     const [expected, found] = await Promise.all([answer(etcd, request), answer(raftkv, request)]);
@@ -84,7 +84,7 @@ async function answer(client: GrpcClient, { body, method }: GrpcRequest): Promis
     if (method === "watch") return await watch(client, body);
     if (method === "keepAlive") return await keepAlive(client, body.ID);
     const response = (await client.call(method, body, options)) as Answer;
-    // The time that is left depends on the moment of the question.
+    // The remaining TTL depends on timing, so only its sign is compared.
     return method === Lease.LeaseTimeToLive
       ? { ...response, TTL: Math.sign(Number(response["TTL"])) }
       : response;
@@ -101,11 +101,11 @@ async function keepAlive(client: GrpcClient, ID: Id): Promise<Answer> {
   return { first: await stream.next(), second: await stream.next() };
 }
 
-/** All responses up to the one that tells progress or the end. How events are spread over responses is the server's choice. */
+/** Reads until a progress notification or cancellation. Events are merged, since servers may batch them freely. */
 async function watch(client: GrpcClient, create_request: Init<WatchCreateRequest>): Promise<Answer> {
   const stream = client.open(Watch.Watch, { signal: AbortSignal.timeout(CALL_MS_MAX) });
   stream.send({ create_request });
-  // etcd drops a request for progress while a watch catches up.
+  // etcd ignores a progress request while a watch is catching up, so the request is repeated.
   const asking = setInterval(() => stream.send({ progress_request: {} }), 20);
   const events: Event[] = [];
   const others: unknown[] = [];
@@ -121,7 +121,7 @@ async function watch(client: GrpcClient, create_request: Init<WatchCreateRequest
   return { events, others };
 }
 
-/** Without what is zero or empty, and with bytes as text. */
+/** Formats a message as JSON, with bytes as text and without zero or empty fields. */
 function text(message: unknown): string {
   return JSON.stringify(plain(message));
 }

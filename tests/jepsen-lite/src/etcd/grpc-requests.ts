@@ -9,7 +9,7 @@ export type GrpcRequest =
   | { readonly method: "keepAlive"; readonly body: { readonly ID: Id } }
   | { readonly method: "watch"; readonly body: Init<WatchCreateRequest> };
 
-/** Plain ones, those that stand as handles in the store, and the edges between them. */
+/** Lease ids that the store uses directly, ids that it maps to handles, and the boundaries between the two. */
 const LEASES: readonly Id[] = [
   7,
   2 ** 51 - 1,
@@ -25,13 +25,16 @@ const HISTORY = 25;
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 
-/** Draws requests with every option of etcd's, now and then a wrong one. Go sorts up to 12 keys stably, and there are no more. */
+/**
+ * Generates requests that use all of etcd's options, including a few invalid ones. There are only 12 keys, because Go's
+ * sort is stable only up to that size.
+ */
 export class GrpcRequests {
   readonly #random: Random;
-  /** etcd before 3.6 ends on a sort order that it does not know, and leaves the header out of some answers about alarms. */
+  /** Before 3.6, etcd crashes on an unknown sort order and omits the header from some alarm responses. */
   readonly #isOld: boolean;
   revision = 1;
-  /** A transaction has either reads or puts that may be refused: of several faults each version of etcd names another. */
+  /** Only one kind of operation may fail in a transaction, as etcd versions differ in which error they report. */
   #txnMayFail: "reads" | "puts" = "puts";
 
   constructor(random: Random, isOld: boolean) {
@@ -98,7 +101,7 @@ export class GrpcRequests {
     };
   }
 
-  /** Where both the key and the lease are missing, the versions of etcd name different ones. */
+  /** If both the key and the lease are missing, etcd versions report different errors, so that case is avoided. */
   #putAlone(): Init<PutRequest> {
     const put = this.#put();
     return put.ignore_value === true ? { ...put, lease: 0 } : put;
@@ -124,7 +127,7 @@ export class GrpcRequests {
 
   #delete(isInTxn: boolean): Init<DeleteRangeRequest> {
     const keys = this.#keys();
-    // With a zero byte as its end etcd overlooks that a transaction deletes what it puts.
+    // If a delete's range has no upper bound, etcd fails to notice that it overlaps a put in the same transaction.
     const isOpen = isInTxn && keys.range_end?.equals(bytes("\0")) === true;
     return {
       ...keys,
@@ -141,7 +144,7 @@ export class GrpcRequests {
     };
   }
 
-  /** With one transaction among them at most: etcd overlooks that one puts what another one behind it deletes. */
+  /** Nests at most one transaction, as etcd misses a put in one that overlaps a delete in a later sibling. */
   #operations(depth: number): Init<RequestOp>[] {
     const random = this.#random;
     const operations = this.#some(3, (): Init<RequestOp> => {
@@ -169,7 +172,7 @@ export class GrpcRequests {
       case 3:
         return { ...keys, result, target: 3, value: bytes(random.pick(VALUES)) };
       default:
-        // Ids that stand as handles have no order (docs/reference/etcd.md).
+        // Only equality is tested, because lease ids that map to handles are unordered (docs/reference/etcd.md).
         return {
           ...keys,
           result: random.pick([0, 3]),
@@ -187,7 +190,7 @@ export class GrpcRequests {
     return bytes(this.#random.chance(0.005) ? "" : this.#random.pick(KEYS));
   }
 
-  /** One key, a prefix, all from a key on, or a range, which may end before it starts. */
+  /** Returns a single key, a prefix, an open-ended range, or a range that may end before it starts. */
   #keys(): { readonly key: Buffer; readonly range_end?: Buffer } {
     const random = this.#random;
     const kind = random.below(8);
@@ -202,7 +205,7 @@ export class GrpcRequests {
     return this.#random.chance(0.05) ? this.#random.pick(ODD_NUMBERS) : usual;
   }
 
-  /** Now and then one that is still to come. */
+  /** Returns a recent revision, or occasionally a future one. */
   #pastRevision(): number {
     return Math.max(1, this.revision + 1 - this.#random.below(HISTORY));
   }

@@ -8,7 +8,7 @@ import type { Compare, Keys, OneOf, RangeRequest, Request, TxnRequest } from "./
 
 type Key = Uint8Array<ArrayBuffer>;
 
-/** raftkv does not say it, so it is not compared. */
+/** Marks a field that raftkv does not report, and that is therefore not compared. */
 const NOT_TOLD = null;
 const WATCH_LIMIT_MS = 10_000;
 
@@ -19,7 +19,7 @@ const RELATIONS = {
   GREATER: "greaterThan",
 } as const;
 
-/** A cluster of one that answers etcd's requests, through `@raftkv/client`. */
+/** A single raftkv node that answers etcd's requests through `@raftkv/client`. */
 export class Raftkv {
   readonly #nodes: NodeProcesses;
   readonly #namespace: Uint8Array | null;
@@ -32,7 +32,7 @@ export class Raftkv {
     this.#client = client;
   }
 
-  /** @param namespace in which all keys are; null: in none. */
+  /** @param namespace the namespace for all keys, or null for none. */
   static async start(namespace: Uint8Array | null): Promise<Raftkv> {
     const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 1 });
     return new Raftkv(nodes, namespace, await connectTo(nodes, namespace));
@@ -43,7 +43,7 @@ export class Raftkv {
       return toMessage(await this.#answer(request)) as Answer;
     } catch (error) {
       if (!(error instanceof RaftKvError)) throw error;
-      // Where etcd finds nothing.
+      // raftkv rejects an empty range, whereas etcd returns an empty result.
       if (error.code === "INVALID_ARGUMENT" && isEmptyRange(request.body)) return { revision: NOT_TOLD };
       return { error: error.code };
     }
@@ -79,7 +79,7 @@ export class Raftkv {
       }
       case "kv/compaction":
         await client.compact(request.body.revision);
-        // A node keeps for a connection what that has read by its revision.
+        // Reconnect, because a node keeps a revision readable for a connection that has read at that revision.
         await client.close();
         this.#client = await connectTo(this.#nodes, this.#namespace);
         return { revision: NOT_TOLD };
@@ -100,7 +100,7 @@ export class Raftkv {
         const { prev_kv: previous, start_revision: fromRevision } = request.body.create_request;
         const watch = client.watch({ prefix: bytes("") }, { fromRevision, previous });
         const events: object[] = [];
-        // An event that never comes then shows as a difference.
+        // With this timeout, a missing event is reported as a difference instead of hanging the check.
         const limit = setTimeout(() => watch.close(), WATCH_LIMIT_MS);
         try {
           for await (const changes of watch.transactions()) {
@@ -127,7 +127,7 @@ export class Raftkv {
     if (body.count_only === true) return { revision: NOT_TOLD, count };
     this.#ranges += 1;
     const found = await client.getRange(keys, { ...selectionOf(body), revision, pageSize: this.#ranges % 4 });
-    // Of the past etcd says which revision is the latest, raftkv which one was read.
+    // For a historical read, etcd reports the latest revision, whereas raftkv reports the revision read.
     const told = revision === 0 ? found.revision : NOT_TOLD;
     return { revision: told, kvs: found.entries.map(toKv), more: found.more, count };
   }
@@ -162,14 +162,14 @@ function base64(key: Uint8Array): string {
   return Buffer.from(key).toString("base64");
 }
 
-/** One that ends at its start, or before. */
+/** Returns whether the range ends at or before its start. */
 function isEmptyRange(body: object): boolean {
   const { key, range_end: end } = body as Partial<Keys>;
   if (key === undefined || end === undefined) return false;
   return end !== base64(Buffer.from("\0")) && Buffer.compare(bytes(key), bytes(end)) >= 0;
 }
 
-/** In the way that a user would have it: a prefix where it is one, and the empty key, which etcd has not, for the first. */
+/** Converts etcd's range to the form a raftkv user would write: a prefix if possible, and "" for the first key. */
 function keysOf(keys: Keys): Key | Range<Key> {
   if (keys.range_end === undefined) return bytes(keys.key);
   const [start, end] = [keys.key, keys.range_end].map((text) =>
@@ -245,7 +245,7 @@ function toResponses(results: readonly OperationResult[], request: TxnRequest, s
         };
       case "get": {
         const isBounded = asked !== undefined && "request_range" in asked && hasBounds(asked.request_range);
-        // raftkv counts what was asked for, etcd all that the range has.
+        // raftkv counts the keys that match the revision filters, whereas etcd counts all keys in the range.
         const count = isBounded ? NOT_TOLD : result.count;
         return { response_range: { kvs: result.entries.map(toKv), more: result.more, count } };
       }
@@ -280,7 +280,7 @@ function toEvent(event: WatchEvent): object {
   return { type: "DELETE", kv, prev_kv: previous };
 }
 
-/** As the gateway writes it: numbers are strings, and what is 0 or empty is left out. */
+/** Converts to the gateway's JSON, which writes numbers as strings and omits zero or empty fields. */
 function toMessage(value: unknown): unknown {
   if (typeof value === "number") return String(value);
   if (Array.isArray(value)) return value.map(toMessage);

@@ -1,10 +1,10 @@
 import type { Random } from "@raftkv/kit";
 
-// Requests as etcd's JSON gateway takes them, `POST /v3/PATH` with BODY: keys and values are in base64 there.
+// These are requests for etcd's JSON gateway (`POST /v3/PATH`), in which keys and values are base64-encoded.
 
 export interface Keys {
   readonly key: string;
-  /** Exclusive. Absent: the one key; a zero byte: no upper bound. */
+  /** The exclusive end. Omit it for a single key, or pass a zero byte for no upper bound. */
   readonly range_end?: string;
 }
 
@@ -64,11 +64,11 @@ export type Request =
   | {
       readonly path: "watch";
       readonly body: { readonly create_request: Keys & { start_revision: number; prev_kv: boolean } };
-      /** The latest revision: with its events the answer is complete. */
+      /** The latest revision. The watch is complete once it has delivered this revision's events. */
       readonly until: number;
     };
 
-/** Few, so that they meet often, and all where a mistake with a bound would show. */
+/** The keys are few so that requests collide often, and are chosen to expose mistakes at range boundaries. */
 export const KEYS = [
   "\0",
   "a",
@@ -85,34 +85,34 @@ export const KEYS = [
 ];
 export const VALUES = ["", "\0", "1", "12", "2", "\xff"];
 const PREFIXES = ["", "a", "a\0", "a\xff", "b", "\xff", "\xff\xff"];
-/** So far back do reads and compactions go. */
+/** Reads and compactions go back at most this many revisions. */
 const HISTORY = 25;
 const TXN_DEPTH_MAX = 4;
-/** Behind all keys. With a zero byte as its end etcd overlooks that a transaction deletes what it puts. */
+/** Sorts after all keys. It replaces "\0" as a range end, with which etcd misses a delete that overlaps a put. */
 export const BEHIND_ALL = "\xff\xff\xff";
 
 export const toBase64 = (text: string): string => Buffer.from(text, "latin1").toString("base64");
 
-/** Where the keys end that begin with `prefix`, as etcd's client has it. */
+/** Returns the range end for `prefix`, as etcd's client computes it. */
 export function endOfPrefix(prefix: string): string {
   const kept = prefix.replace(/\xff+$/, "");
   return kept === "" ? "\0" : kept.slice(0, -1) + String.fromCharCode(kept.charCodeAt(kept.length - 1) + 1);
 }
 
-/** Draws requests that have to do with what is there. */
+/** Generates random requests that refer to existing revisions and leases. */
 export class Requests {
   readonly #random: Random;
-  /** All that were granted, also those that are gone. */
+  /** All leases ever granted, including revoked ones. */
   readonly #leases: number[] = [];
   #revision = 1;
-  /** Up to where history was compacted. */
+  /** The revision up to which the history has been compacted. */
   #floor = 0;
 
   constructor(random: Random) {
     this.#random = random;
   }
 
-  /** It was carried out. */
+  /** Records that `request` succeeded. */
   done(request: Request, revision: number): void {
     this.#revision = Math.max(this.#revision, revision);
     if (request.path === "kv/compaction") this.#floor = request.body.revision;
@@ -131,17 +131,17 @@ export class Requests {
     if (kind < 94) return { path: "lease/revoke", body: { ID: this.#lease() } };
     if (kind < 96) return { path: "lease/timetolive", body: { ID: this.#lease(), keys: true } };
     if (kind < 97) return { path: "lease/leases", body: {} };
-    // A watch is complete with the event of the latest revision, and an empty store has none.
+    // The watch waits for the latest revision's event, and an empty store has no such event.
     if (this.#revision === 1) return { path: "kv/put", body: this.#put() };
     const all = { key: toBase64("\0"), range_end: toBase64("\0") };
     const from = Math.min(this.#pastRevision(), this.#revision);
-    // At the floor etcd tells the puts and may miss a delete, raftkv tells nothing.
+    // Avoid starting exactly at the floor, where etcd delivers puts but may miss a delete, and raftkv delivers nothing.
     const start = from === this.#floor ? from - 1 : from;
     const watch = { ...all, start_revision: start, prev_kv: random.chance(0.5) };
     return { path: "watch", body: { create_request: watch }, until: this.#revision };
   }
 
-  /** @param alone not in a transaction: there etcd has more options than raftkv. */
+  /** @param alone false inside a transaction, where raftkv supports fewer options than etcd. */
   #range(alone: boolean): RangeRequest {
     const random = this.#random;
     const isPast = alone && random.chance(0.3);
@@ -180,7 +180,7 @@ export class Requests {
     };
   }
 
-  /** With one transaction among them at most: etcd overlooks that one puts what another one behind it deletes. */
+  /** Nests at most one transaction, as etcd misses a put in one that overlaps a delete in a later sibling. */
   #operations(depth: number): OneOf[] {
     const random = this.#random;
     const operations = this.#some(3, (): OneOf => {
@@ -229,7 +229,7 @@ export class Requests {
     return toBase64(this.#random.pick(VALUES));
   }
 
-  /** One key, a prefix, all from a key on, or a range. @param mayBeEmpty it may end at its start, or before. */
+  /** Returns a single key, a prefix or a range. With `mayBeEmpty`, the range may end at or before its start. */
   #keys(mayBeEmpty: boolean): Keys {
     const random = this.#random;
     const kind = random.below(6);
@@ -245,12 +245,12 @@ export class Requests {
     return { key: toBase64(key), range_end: toBase64(key === end && !mayBeEmpty ? `${end}\0` : end) };
   }
 
-  /** Now and then one that is still to come. */
+  /** Returns a recent revision, or occasionally a future one. */
   #pastRevision(): number {
     return Math.max(1, this.#revision + 1 - this.#random.below(HISTORY));
   }
 
-  /** Now and then one that never was. */
+  /** Returns a recent lease, or occasionally one that was never granted. */
   #lease(): number {
     return this.#leases.length === 0 || this.#random.chance(0.05)
       ? 999_999

@@ -2,15 +2,15 @@ import type { Patch } from "../harness/patches.js";
 
 const SESSIONS = new URL("state/sessions.js", import.meta.resolve("@raftkv/fsm")).href;
 
-/** What is broken on purpose, to see that the scenarios notice. */
+/** Deliberate bugs that the scenarios must detect. */
 export const CONTROLS = {
-  /** A write that comes again is carried out again. */
+  /** A retried write is applied again. */
   "no-dedup": {
     url: SESSIONS,
     original: "const first = results.get(number);",
     replacement: "const first = null;",
   },
-  /** A session comes out of a checkpoint or a snapshot without the answers that it keeps. */
+  /** A session is restored from a checkpoint or snapshot without its cached results. */
   "no-results": {
     url: SESSIONS,
     original: "this.#span += session.results.span;\n            this.#add(session);",

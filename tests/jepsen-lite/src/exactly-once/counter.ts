@@ -5,26 +5,26 @@ import type { LossyScene } from "./lossy-links.js";
 
 export interface CounterOptions {
   readonly increments: number;
-  /** They increment at the same time, each in a session of its own, one request at a time. */
+  /** The number of concurrent clients. Each has its own session and one request in flight. */
   readonly clients: number;
-  /** Of the leader, with SIGKILL. */
+  /** The number of times the leader is killed. */
   readonly kills: number;
-  /** Of the answers that are lost, each with its connection. */
+  /** The fraction of responses that are lost. Each loss also closes the connection. */
   readonly lossRate: number;
-  /** Of which answers are lost and when leaders are killed; processes and sockets run in real time beside that. */
+  /** Determines which responses are lost and when leaders are killed, but not the timing of processes. */
   readonly seed: number;
   readonly log: (line: string) => void;
 }
 
 export interface CounterVerdict {
-  /** How many puts the counter has seen. */
+  /** The counter's final value. */
   readonly counted: number;
   readonly answersLost: number;
-  /** What does not go together; nothing, when each increment was carried out once and answered with that. */
+  /** The problems found. It is empty if every increment was applied once and got the matching response. */
   readonly wrong: readonly string[];
 }
 
-/** What an increment was answered: where it was carried out, and what the counter stood at before. */
+/** The response to an increment: its revision and the counter's previous value. */
 interface Answer {
   readonly number: number;
   readonly revision: number;
@@ -32,9 +32,9 @@ interface Answer {
 }
 
 /**
- * A counter is incremented while answers are lost at random and leaders are killed, so that requests are sent again and
- * again (F3). The counter is the version of one key: a put that is carried out twice shows, whatever it puts. Each
- * increment also puts a key of its own, which must have been put once, at the revision that its answer names.
+ * Increments a counter while responses are lost and leaders are killed, which forces retries (F3). The counter is one
+ * key's version, so a put that is applied twice is visible regardless of its value. Each increment also puts a unique
+ * key, which must have been written once, at the revision given in the response.
  */
 export async function countExactly(
   { links, nodes }: LossyScene,
@@ -98,7 +98,7 @@ async function incremented(client: Client, number: number): Promise<Answer> {
   return { number, revision, before: counter.previous?.version ?? 0 };
 }
 
-/** Where an answer is not that of the one time that its increment was carried out. */
+/** Checks that each increment was applied once, and that its response describes that application. */
 async function contradictions(reader: Client, answers: readonly Answer[]): Promise<string[]> {
   const wrong: string[] = [];
   const inOrder = answers.toSorted((a, b) => a.revision - b.revision);

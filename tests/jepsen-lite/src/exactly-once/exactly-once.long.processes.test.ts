@@ -9,15 +9,15 @@ import type { LossyScene } from "./lossy-links.js";
 
 const log = (): void => undefined;
 
-/** `npm run check exactly-once` goes on for longer. */
+/** `npm run check exactly-once` runs many more increments. */
 const INCREMENTS = 120;
 const KILLS = 2;
-/** Of what is broken on purpose fewer are enough: two of five answers are lost. */
+/** Two in five responses are lost, so a few increments are enough to expose a deliberate bug. */
 const BROKEN_INCREMENTS = 60;
 const ENV = { ...LIGHT_NODES, ...SHORT_LOGS };
 const LOAD = { clients: 16, lossRate: 0.4, log };
 
-/** One node is enough to show that a control is noticed. */
+/** One node is enough to show that a deliberate bug is detected. */
 function broken<T>(control: Control, play: (scene: LossyScene) => Promise<T>): Promise<T> {
   return behindLossyLinks({ nodes: 1, env: ENV, control }, play);
 }

@@ -10,12 +10,12 @@ export interface KeptSessionOptions {
 }
 
 export interface KeptSessionVerdict {
-  /** Snapshots that were installed by nodes that then led. */
+  /** The number of snapshots installed by nodes that later became leader. */
   readonly installed: number;
   readonly wrong: readonly string[];
 }
 
-/** The log reaches back so far only, and checkpoints and snapshots come as often. */
+/** The number of log entries retained, and also the interval between checkpoints. */
 const ENTRIES = 100;
 const BATCH = 50;
 const KEY = "session/counter";
@@ -28,20 +28,20 @@ export const SHORT_LOGS = {
   RAFTKV_LOG_KEEP_BYTES: "1MiB",
 } as const;
 
-/** A cluster is started, loaded and killed on a machine that may have much else to do. */
+/** The limits are generous because the machine may be busy. */
 const PATIENT = { limitMs: 120_000, everyMs: 100 };
 
-/** One that asks the wrong node gives up, and another one goes on. */
+/** A short timeout lets a client that reached the wrong node give up, so that a new client can retry. */
 const LOAD_TIMEOUT_MS = 10_000;
 
-/** What the node that is to know the session has behind it. */
+/** The ways in which the node that must answer the retry has recovered the session. */
 const TRIALS = ["a snapshot", "a snapshot and a restart", "a restart of all"] as const;
 type Trial = (typeof TRIALS)[number];
 
 /**
- * One session, of which a write is carried out and its answer held back while nodes change; then the client, which has been
- * asking again ever since, gets through to a node that knows the session from a snapshot, or from its own disk (F3, S10).
- * It must be told the first answer.
+ * Commits a write and withholds its response while nodes are restarted. The client keeps retrying, and finally reaches
+ * a leader that restored the session from a snapshot or from its own disk (F3, S10). That leader must return the
+ * original response.
  */
 export async function keepSession(
   { links, nodes }: LossyScene,
@@ -66,7 +66,7 @@ export async function keepSession(
         .txn()
         .then(put(KEY, trial, { previous: true }))
         .commit();
-      // It is awaited further down, once nothing can fail any more in between.
+      // The promise is awaited below. This avoids an unhandled rejection in the meantime.
       answer.catch(() => {});
       const first = await until(
         "the write is carried out",
@@ -107,7 +107,7 @@ export async function keepSession(
   }
 }
 
-/** A client of the leader alone, past the links. */
+/** Runs `use` with a client that connects directly to the leader, bypassing the lossy links. */
 async function withLeader<T>(
   nodes: NodeProcesses,
   use: (client: Client) => Promise<T>,
@@ -142,26 +142,26 @@ async function restart(nodes: NodeProcesses, name: string): Promise<void> {
   nodes.spawn(name);
 }
 
-/** Nobody's log has the write by then: each knows it from its own checkpoint. */
+/** Compacts the write out of every log first, so that each node must restore the session from its checkpoint. */
 async function restartAll(nodes: NodeProcesses): Promise<void> {
   await untilCut(nodes, nodes.names);
   await nodes.killAll();
   nodes.spawnMissing();
 }
 
-/** Loads the cluster until the logs of these nodes begin behind everything that there is now. */
+/** Writes until these nodes have compacted away every entry that is in the leader's log now. */
 async function untilCut(nodes: NodeProcesses, names: readonly string[]): Promise<void> {
   const { lastIndex } = await nodes.leader();
   const firstIndex = (name: string) => metricOf(nodes.endpoint(name), "raftkv_raft_first_index");
   const look = async () => {
-    // Another one may lead by now, whom this client would reach through a link that swallows its answers.
+    // The load is retried on a timeout, because a redirect to a new leader leads through a link that drops responses.
     await withLeader(nodes, load, LOAD_TIMEOUT_MS);
     return Math.min(...(await Promise.all(names.map(firstIndex)))) > lastIndex ? true : null;
   };
   await until(`the logs begin behind ${lastIndex}`, look, PATIENT);
 }
 
-/** Starts a node that is down when no log reaches back to it any more, and waits until a snapshot has brought it back. */
+/** Compacts the other nodes' logs, then starts `away` and waits until it has caught up from a snapshot. */
 async function installOn(nodes: NodeProcesses, away: string): Promise<void> {
   await untilCut(
     nodes,
@@ -176,13 +176,14 @@ async function installOn(nodes: NodeProcesses, away: string): Promise<void> {
   await until(`${away} has installed a snapshot`, look, PATIENT);
 }
 
-/** No choice is left to chance: of the two that are up at the end only `wanted` has the newest entry (§3.6.1). */
+/** Forces `wanted` to win: of the two nodes left running, only `wanted` has the newest entry (§3.6.1). */
 async function makeLeader(nodes: NodeProcesses, wanted: string): Promise<void> {
   const { name: leader } = await nodes.leader();
   if (leader === wanted) return;
   const third = nodes.names.find((name) => name !== wanted && name !== leader) ?? "";
   await nodes.kill(third);
-  // Without the third the leader may step down, and `wanted` win: this client would reach it through a link that swallows answers.
+  // The leader may step down and `wanted` may win early. The put is then redirected through a link that drops
+  // responses, so it needs a timeout and a retry.
   const putNewest = () => withLeader(nodes, (client) => client.put("newest", ""), LOAD_TIMEOUT_MS);
   await until("the two have an entry that the third lacks", putNewest, PATIENT);
   await nodes.kill(leader);

@@ -9,13 +9,13 @@ import { patchedEnv } from "../harness/patches.js";
 import { CONTROLS } from "./controls.js";
 import type { Control } from "./controls.js";
 
-/** Longer than anything here takes: a write that is not answered within it has failed. */
+/** This is longer than any scenario, so a write that times out is a real failure. */
 const TIMEOUT_MS = 240_000;
 const SESSION_TTL_MS = 600_000;
 
-/** The only ways to the nodes that clients know. Answers can be lost on them. */
+/** Proxies that can lose responses. Clients reach the nodes only through them. */
 export class LossyLinks {
-  /** Is asked for each answer that a node sends to a client. Handshakes always pass. */
+  /** Decides what happens to each response from a node. Handshakes always pass. */
   fate: () => Fate = () => "deliver";
   readonly #links = new Map<string, LossyLink>();
 
@@ -27,7 +27,7 @@ export class LossyLinks {
     return this.#links.get(name)?.address ?? "";
   }
 
-  /** A client, with a session of its own from its first write on. */
+  /** Returns a new client, which opens its own session on its first write. */
   connect(): Promise<Client> {
     const endpoints = [...this.#links.values()].map((link) => link.address);
     return connect({ endpoints, timeoutMs: TIMEOUT_MS, sessionTtlMs: SESSION_TTL_MS });

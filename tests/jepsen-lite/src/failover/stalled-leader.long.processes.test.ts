@@ -19,7 +19,7 @@ import { Testbed } from "../run/testbed/testbed.js";
 
 const KEY = "stalled";
 
-/** A client that asks one node and no other, whatever that says: the library would go to the next leader. */
+/** A client that only ever talks to one node. The real client library would follow redirects to the new leader. */
 class StubbornClient {
   readonly replies = new Map<number, Reply>();
   readonly #socket: WebSocket;
@@ -48,7 +48,7 @@ class StubbornClient {
     return new StubbornClient(socket);
   }
 
-  /** Returns the request's number. Nobody waits for the answer. */
+  /** Sends a linearizable get and returns its request id, without waiting for the reply. */
   get(): number {
     this.#lastId += 1;
     this.#socket.send(encodeRequests([getRequest(this.#lastId, 0, Buffer.from(KEY), true, 0)], null));
@@ -106,7 +106,7 @@ describe("a leader that is stopped while it has a lease (R19)", () => {
       return true;
     };
     await until("another leader takes a write", isPut);
-    // They lie in its socket when it goes on, and come one after the other from then on.
+    // These reads wait in the old leader's socket buffer when it resumes, and more reads follow.
     const asked = Array.from({ length: 100 }, () => stubborn.get());
     processes.resume(old);
     const isAnswered = async (): Promise<true | null> => {

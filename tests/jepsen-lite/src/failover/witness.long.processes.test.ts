@@ -51,7 +51,7 @@ describe("two processes with data and one witness (R24)", () => {
   });
 
   it("the witness alone has the newest entries: it wins, brings the other one up to date, and hands over to it", async () => {
-    // The witness has no store to open, and may win the first election: then it hands over.
+    // The witness starts fastest and may win the first election, so wait until it has handed over.
     const { name: leader } = await nodes.leader(({ name }) => name !== "n3");
     const behind = other(leader);
     await nodes.kill(behind);

@@ -11,7 +11,7 @@ import { isLog, isWrite, syncsWritesToLog } from "../sync-order/log-file.js";
 import { Strace, straceMissing } from "../sync-order/strace.js";
 import type { SystemCall } from "../sync-order/strace.js";
 
-/** What writes to the log and what syncs it. */
+/** The system calls that write or sync the log. */
 const LOG_CALLS = "pwrite64,pwritev,fdatasync";
 const CONNECTIONS = 8;
 const VALUE = "v".repeat(256);
@@ -19,34 +19,34 @@ const KEYS = 10_000;
 
 export interface GroupCommitOptions {
   readonly proposers: number;
-  /** Of each proposer, one after the other. */
+  /** The number of sequential puts per proposer. */
   readonly puts: number;
-  /** As many of each proposer again while strace counts: it slows the process down. 0: without strace. */
+  /** The number of puts per proposer in a second, slower run under strace. Zero skips that run. */
   readonly tracedPuts: number;
 }
 
-/** What a load cost on the leader's disk. */
 export interface SyncsOfPuts {
-  /** That the clients saw answered. */
+  /** The number of puts acknowledged to clients. */
   readonly acknowledged: number;
-  /** `raftkv_proposals_committed_total`. */
+  /** The increase in `raftkv_proposals_committed_total`. */
   readonly committed: number;
-  /** `raftkv_wal_fsyncs_total`. */
+  /** The increase in `raftkv_wal_fsyncs_total`. */
   readonly syncs: number;
   readonly seconds: number;
 }
 
 export interface GroupCommit {
   readonly load: SyncsOfPuts;
-  /** The same under strace, with the syncs of the log that it saw; null when it was not there. */
+  /** The run under strace, with the number of log syncs that strace saw. It is null if that run was skipped. */
   readonly traced: (SyncsOfPuts & { readonly seen: number }) | null;
 }
 
 export const ratioOf = ({ committed, syncs }: SyncsOfPuts): number => syncs / committed;
 
-/** Concurrent proposers on a fresh cluster of three: how many syncs their puts cost the leader. */
+/** Counts the leader's log syncs while concurrent proposers write to a new three-node cluster. */
 export async function checkGroupCommit(options: GroupCommitOptions): Promise<GroupCommit> {
-  // The log's idle sealing is put off, so that every sync that is counted belongs to the puts; and so is an election: a leader that strace holds up is late.
+  // Idle sealing is postponed so that every counted sync is caused by the puts. The election timeout is long because
+  // strace slows the leader down.
   const cluster = await startCluster({
     ...AS_DEPLOYED,
     nodes: 3,
@@ -102,7 +102,7 @@ async function measure(
     }),
   );
   const seconds = (performance.now() - startMs) / 1_000;
-  // The leader's own sync of the last entries may come after their answer.
+  // The leader may finish its own sync of the last entries after it has acknowledged them.
   await untilAtRest(cluster);
   const syncs = await count("raftkv_wal_fsyncs_total");
   return {

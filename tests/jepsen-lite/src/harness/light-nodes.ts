@@ -1,4 +1,4 @@
-/** These settings make a node cheap and leave its deadlines as they are, for the checks that judge those. */
+/** Settings that make a node cheaper to run. They leave the timeouts unchanged, since some checks depend on them. */
 export const LIGHT_NODES = {
   RAFTKV_WAL_SEGMENT_BYTES: "256KiB",
   RAFTKV_TICK_MS: "25",

@@ -2,13 +2,13 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Socket } from "node:net";
 
-/** What becomes of something that a node answers: `cut` loses it together with the connection, `swallow` says nothing. */
+/** The fate of a node's response. `cut` drops it and closes the connection, and `swallow` drops it silently. */
 export type Fate = "deliver" | "cut" | "swallow";
 
-/** The upgrade and the hello are a client's first two messages; before its third there is nothing to answer. */
+/** A client's first two messages are the WebSocket upgrade and the hello. Requests start with the third. */
 const HANDSHAKE_MESSAGES = 2;
 
-/** A way to a node's client address on which requests get through and answers may not. */
+/** A proxy to a node's client address that delivers every request but may lose responses. */
 export class LossyLink {
   readonly address: string;
   readonly #close: () => Promise<void>;
@@ -18,7 +18,7 @@ export class LossyLink {
     this.#close = close;
   }
 
-  /** @param fate is asked for each piece that the node sends, once the client has sent a request. */
+  /** @param fate is called for each chunk from the node. `answers` is false during the handshake. */
   static async to(target: string, fate: (answers: boolean) => Fate): Promise<LossyLink> {
     const [host, port] = target.split(":");
     const sockets = new Set<Socket>();
@@ -27,7 +27,7 @@ export class LossyLink {
       const ends = [client, node];
       const cut = (): void => ends.forEach((end) => end.destroy());
       let sent = 0;
-      // From where a piece is missing the stream is of no use any more.
+      // Once a chunk has been dropped, the rest of the stream is unusable.
       let torn = false;
       client.on("data", (data) => {
         sent += 1;

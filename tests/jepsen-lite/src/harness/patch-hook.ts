@@ -1,4 +1,4 @@
-// Imported into a node process before all else (--import): its modules are loaded through the loader beside this file.
+// A node process imports this file first (--import), so that all its modules pass through the patch loader.
 import { register } from "node:module";
 
 register("./patch-loader.js", import.meta.url);

@@ -6,7 +6,7 @@ const file = process.env["RAFTKV_TEST_PATCHES"];
 if (file === undefined) throw new Error("RAFTKV_TEST_PATCHES names the file of the patches");
 const patches = JSON.parse(readFileSync(new URL(file), "utf8")) as readonly Patch[];
 
-/** Applies the patches to the text of the modules that they are for. */
+/** Applies the patches to each module's source as it is loaded. */
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);
   const own = patches.filter((patch) => patch.url === url);

@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ProgramError } from "@raftkv/kit";
 
-/** A change of one compiled file of the product, made as a process loads it: nothing unsafe is in what is shipped. */
+/** A change applied to a compiled file as it is loaded, so that the shipped code needs no unsafe test switches. */
 export interface Patch {
-  /** URL of the compiled file. */
+  /** The URL of the compiled file. */
   readonly url: string;
-  /** Stands in it exactly once. */
+  /** The text to replace, which must occur exactly once. */
   readonly original: string;
   readonly replacement: string;
 }
@@ -14,13 +14,12 @@ export interface Patch {
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** The sizes of LevelDB's memtable that are tried. */
 export const MEMTABLE_BYTES = [64 * KIB, 256 * KIB, MIB, 4 * MIB, 32 * MIB] as const;
 
 const store = (file: string): string => new URL(file, import.meta.resolve("@raftkv/store")).href;
 const raft = (file: string): string => new URL(file, import.meta.resolve("raft-ts")).href;
 
-/** LevelDB writes a memtable of this size out as a table. */
+/** Sets the size at which LevelDB flushes its memtable to a table. */
 export function memtablePatch(bytes: number): Patch {
   return {
     url: store("options.js"),
@@ -29,16 +28,16 @@ export function memtablePatch(bytes: number): Patch {
   };
 }
 
-/** A lease falls due at half of its time (F5). */
+/** Makes a lease expire after half of its TTL (F5). */
 export const EARLY_LEASES: Patch = {
   url: new URL("state/leases.js", import.meta.resolve("@raftkv/fsm")).href,
   original: "dueMs: logTimeMs + ttlMs, keys: 0",
   replacement: "dueMs: logTimeMs + Math.floor(ttlMs / 2), keys: 0",
 };
 
-/** What is broken on purpose, to see that a run notices. */
+/** Deliberate bugs that a run must detect. */
 export const CONTROLS = {
-  /** The log takes writes for durable that are not. */
+  /** The log reports writes as durable without syncing them. */
   "no-fsync": [
     {
       url: raft("wal/node-file-system.js"),
@@ -51,7 +50,7 @@ export const CONTROLS = {
       replacement: "O_RDWR",
     },
   ],
-  /** Every batch tells LevelDB how far it leads, and an opening believes that instead of returning to the checkpoint (S1, S3). */
+  /** Each batch stores its position in LevelDB, and startup trusts it instead of the checkpoint (S1, S3). */
   "no-checkpoint": [
     {
       url: store("store.js"),
@@ -79,7 +78,7 @@ export const CONTROLS = {
         const undoneChanges = checkpoint === null`,
     },
   ],
-  /** A leader's log time runs twice as fast as its clock: the same on all replicas, and leases end before their time (F5). */
+  /** Log time runs twice as fast as the leader's clock. Replicas still agree, but leases expire early (F5). */
   "fast-log-time": [
     {
       url: new URL("time/log-clock.js", import.meta.resolve("@raftkv/fsm")).href,
@@ -92,8 +91,8 @@ export const CONTROLS = {
 export type Control = keyof typeof CONTROLS;
 
 /**
- * Writes the patches to `file`, and returns what a node process needs in its environment to be patched with them.
- * @throws {ProgramError} an original does not occur in its file exactly once.
+ * Writes the patches to `file`, and returns the environment variables that make a node process apply them.
+ * @throws {ProgramError} if an `original` does not occur exactly once in its file.
  */
 export function patchedEnv(patches: readonly Patch[], file: string): NodeJS.ProcessEnv {
   if (patches.length === 0) return {};

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import type { AddressInfo, Socket } from "node:net";
 
-/** A way to an address on which everything takes `delayMs` longer, in each direction. */
+/** A proxy that adds `delayMs` of latency in each direction. */
 export class SlowLink {
   #address = "";
   #close: () => Promise<void> = () => Promise.resolve();
-  /** What came while nothing is let through, in its order. */
+  /** The writes queued since `hold`, in order. */
   readonly #held: (() => void)[] = [];
   #isHolding = false;
 
@@ -14,7 +14,7 @@ export class SlowLink {
     return this.#address;
   }
 
-  /** Nothing gets through, in either direction, until `release`. */
+  /** Queues all traffic in both directions until `release`. */
   hold(): void {
     this.#isHolding = true;
   }

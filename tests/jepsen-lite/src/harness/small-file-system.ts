@@ -10,15 +10,15 @@ const BALLAST = "ballast";
 export interface SmallFileSystem {
   readonly kind: "ext4" | "tmpfs";
   readonly path: string;
-  /** Takes all its room but so much. */
+  /** Fills the file system until only `leftBytes` are free. */
   fill(leftBytes: number): Promise<void>;
-  /** Gives back what `fill` took. */
+  /** Frees the space that `fill` took. */
   empty(): void;
-  /** Unmounts it, and takes it away with all that it holds. */
+  /** Unmounts the file system and deletes its contents. */
   remove(): void;
 }
 
-/** Returns why there can be none here, as a string: mounting is for root. An ext4 in a file where that can be, else a tmpfs. */
+/** Mounts an ext4 image, or a tmpfs as a fallback. This needs root. On failure, returns the reason as a string. */
 export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
   if (process.platform !== "linux")
     return `mounting a small file system is for Linux, this is ${process.platform}`;
@@ -36,7 +36,7 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
       const { bavail, bsize } = await statfs(path);
       const taken = bavail * bsize - leftBytes;
       const ballast = join(path, BALLAST);
-      // To write a GiB would take longer than the fault lasts.
+      // fallocate is preferred, because writing a GiB would take longer than the fault lasts.
       if (taken > 0 && !run("fallocate", "--length", String(taken), ballast))
         await writeFile(ballast, Buffer.alloc(taken, "x"));
     },
@@ -46,7 +46,7 @@ export function mountSmallFileSystem(mib: number): SmallFileSystem | string {
       rmSync(dir, { recursive: true, force: true });
     },
   });
-  // No blocks kept for root: a test that runs as root would meet another end of the disk than a node in its service.
+  // No blocks are reserved for root, so a test run as root hits the same limit as an unprivileged node.
   if (run("mkfs.ext4", "-q", "-F", "-m", "0", image) && run("mount", "-o", "loop", image, path))
     return mounted("ext4");
   if (run("mount", "-t", "tmpfs", "-o", `size=${mib}m`, "tmpfs", path)) return mounted("tmpfs");

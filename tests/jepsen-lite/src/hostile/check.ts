@@ -11,7 +11,7 @@ import type { Misbehaviour } from "./misbehaviour.js";
 import { misbehaviours } from "./misbehaviours.js";
 
 const LOADER = fileURLToPath(new URL("./loader.js", import.meta.url));
-/** Rests behind a misbehaviour are as quiet as the beginning only when what it left behind is gone. */
+/** The time allowed for the node to clean up after a misbehaviour, before baseline latency is sampled again. */
 const SETTLE_MS = 1_000;
 const RSS_EVERY_MS = 100;
 const MIB = 1024 * 1024;
@@ -21,9 +21,9 @@ export interface HostileOptions {
   readonly quietSeconds: number;
   readonly seconds: number;
   readonly coreShare: number;
-  /** Only those whose name has this in it. */
+  /** Only misbehaviours whose name contains this text are run. */
   readonly only: string;
-  /** Knobs of the nodes, so that what takes half a minute by default is over in time. */
+  /** Node settings that shorten the timeouts, which would otherwise take up to half a minute. */
   readonly env: NodeJS.ProcessEnv;
   readonly log: (line: string) => void;
 }
@@ -32,10 +32,9 @@ export interface Outcome {
   readonly misbehaviour: Misbehaviour;
   readonly ends: Readonly<Record<string, number>>;
   readonly cores: number;
-  /** The first line of it in the log of the node. */
+  /** The first matching line in the node's log. */
   readonly logLine: string | null;
   readonly linesLogged: number;
-  /** How long it took. */
   readonly seconds: number;
   readonly latencies: Latencies;
   readonly errors: readonly string[];
@@ -46,11 +45,11 @@ export interface Outcome {
 export interface HostileVerdict {
   readonly quiet: Latencies;
   readonly outcomes: readonly Outcome[];
-  /** Nodes that ended. */
+  /** The nodes that exited. */
   readonly ended: readonly string[];
 }
 
-/** Three nodes, one good client, and the others one after the other, all of them against the leader. */
+/** Runs each misbehaving client in turn against the leader of three nodes, alongside one well-behaved client. */
 export async function checkHostile(options: HostileOptions): Promise<HostileVerdict> {
   const { connections, log, only, quietSeconds } = options;
   const logs = new Map<string, string>();
@@ -100,7 +99,7 @@ export async function checkHostile(options: HostileOptions): Promise<HostileVerd
       });
       const latencies = latenciesOf(good.take());
       clearInterval(rssTimer);
-      // What was only counted is told once the stretch is over; what is half open, when the node has found it out.
+      // The node needs a moment to log its suppressed repeats and to detect half-open connections.
       await pause(SETTLE_MS);
       ends[CUT_BY_NODE] = (await cutBy(nodes.endpoint(leader.name))) - cutBefore;
       const lines = linesOf(logFile).slice(linesBefore);
@@ -148,7 +147,7 @@ async function load(
   const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit", "ipc"] });
   let out = "";
   child.stdout?.setEncoding("utf8").on("data", (text: string) => (out += text));
-  // Its own start takes a core for a moment, and is nothing that it does to the node.
+  // The loader's startup briefly uses a whole core, which must not count as an effect on the node.
   child.once("message", () => {
     setTimeout(() => {
       onBegin();
@@ -160,7 +159,7 @@ async function load(
   return JSON.parse(out) as { ends: Record<string, number>; cores: number };
 }
 
-/** Of clients, since the node started. */
+/** Returns the number of client connections that the node has cut since it started. */
 export function cutBy(endpoint: string): Promise<number> {
   return metricOf(endpoint, "raftkv_connections_cut_total");
 }
@@ -171,7 +170,7 @@ function linesOf(path: string): string[] {
     .filter((line) => line !== "");
 }
 
-/** Resident memory in bytes; 0 when the process is gone. */
+/** Returns the resident memory in bytes, or 0 if the process has exited. */
 function rssOf(pid: number): number {
   try {
     const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];

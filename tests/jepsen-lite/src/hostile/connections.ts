@@ -12,7 +12,7 @@ const GARBAGE_CLIENTS = 8;
 const HEAR_MS = 1_000;
 const TOGETHER_MS = 5_000;
 
-/** Bytes that look like nothing, the same in every run. */
+/** Returns pseudo-random bytes that are the same in every run. */
 function garbage(length: number): Buffer {
   let state = 12_345;
   return Buffer.from(
@@ -23,7 +23,7 @@ function garbage(length: number): Buffer {
   );
 }
 
-/** Over and over: acts on a new connection, and waits for the node to end it. */
+/** Repeatedly opens a connection, runs `act`, and waits for the node to close the connection. */
 async function again(scene: Scene, act: (socket: RawSocket) => Promise<unknown>): Promise<void> {
   const one = async (): Promise<void> => {
     while (!scene.isOver) {
@@ -38,7 +38,7 @@ async function again(scene: Scene, act: (socket: RawSocket) => Promise<unknown>)
   await Promise.all(Array.from({ length: GARBAGE_CLIENTS }, one));
 }
 
-/** So many connections that stay until the node ends them, or the time is over. */
+/** Opens `count` connections and holds them until the node closes them or the time is up. */
 async function crowd(
   scene: Scene,
   count: number,
@@ -61,7 +61,7 @@ async function crowd(
   };
   await Promise.all(Array.from({ length: Math.min(count, CONNECT_AT_ONCE) }, one));
   await scene.rest(Promise.all(ends));
-  // Those who read nothing have not heard of their end.
+  // A paused socket does not notice that it was closed, so resume reading.
   for (const socket of sockets) if (socket.socket.isPaused()) socket.becomeDeaf();
   let timer: NodeJS.Timeout | undefined;
   const heard = new Promise((resolve) => {
@@ -74,7 +74,7 @@ async function crowd(
   for (const socket of sockets) socket.destroy();
 }
 
-/** Piece by piece, as far as the loader's part of a core goes. */
+/** Writes in chunks, to stay within the loader's CPU budget. */
 async function inPieces(scene: Scene, socket: RawSocket, bytes: Buffer): Promise<void> {
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
     await scene.breathe();
@@ -82,7 +82,7 @@ async function inPieces(scene: Scene, socket: RawSocket, bytes: Buffer): Promise
   }
 }
 
-/** All of them are there, and stay a while. */
+/** Connects `count` clients and keeps them all connected for a while. */
 async function together(scene: Scene, count: number): Promise<void> {
   const sockets: RawSocket[] = [];
   let left = count;
@@ -104,7 +104,7 @@ async function together(scene: Scene, count: number): Promise<void> {
   for (const socket of sockets) socket.destroy();
 }
 
-/** What breaks a rule of the protocol, or holds what it does not use. */
+/** Returns the clients that violate the protocol or hold resources without using them. */
 export function badConnections(connections: number): readonly Misbehaviour[] {
   const crowdSize = Math.min(connections, 300);
   return [

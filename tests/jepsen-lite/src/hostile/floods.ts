@@ -8,7 +8,7 @@ const KEY = Buffer.from("hostile/flood");
 const FLOODERS = 8;
 const REQUESTS_IN_FRAME = 256;
 
-/** Clients that send one and the same frame for as long as the socket takes it, whatever is answered. */
+/** Runs clients that send the same frame as fast as the socket accepts it, regardless of the responses. */
 async function flood(scene: Scene, clients: number, bytes: Buffer): Promise<void> {
   const one = async (): Promise<void> => {
     while (!scene.isOver) {
@@ -32,7 +32,7 @@ function frameOf(make: (id: number) => WireRequest, requests = REQUESTS_IN_FRAME
   return frame("binary", encodeRequests(Array.from({ length: requests }, (_, i) => make(i + 1))));
 }
 
-/** Over and over: connect, act, and be gone before the answer has come. */
+/** Repeatedly connects, runs `act`, and disconnects without waiting for further responses. */
 async function comeAndGo(scene: Scene, act: (socket: RawSocket) => Promise<unknown>): Promise<void> {
   const one = async (): Promise<void> => {
     while (!scene.isOver) {
@@ -47,7 +47,7 @@ async function comeAndGo(scene: Scene, act: (socket: RawSocket) => Promise<unkno
   await Promise.all(Array.from({ length: FLOODERS }, one));
 }
 
-/** What keeps to the protocol and is too much. Nothing is wrong with any single one, so it is answered, in its turn. */
+/** Clients that follow the protocol but send too much. The node must keep answering them in turn. */
 export const FLOODS: readonly Misbehaviour[] = [
   {
     name: "flood of puts",

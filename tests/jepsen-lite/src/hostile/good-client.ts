@@ -10,7 +10,7 @@ export interface Latencies {
   readonly p99Ms: number;
 }
 
-/** Somebody who minds their own business: a put and a get by turns, at a pace of their own; a latency counts from when it was due. */
+/** A well-behaved client that alternates puts and gets at a fixed rate. Latency counts from the scheduled time. */
 export class GoodClient {
   readonly #client: Client;
   readonly #timer: NodeJS.Timeout;
@@ -37,7 +37,7 @@ export class GoodClient {
     return new GoodClient(client);
   }
 
-  /** Of all that was answered since the last call. */
+  /** Returns the latencies recorded since the previous call. */
   take(): number[] {
     const taken = this.#latencies;
     this.#latencies = [];

@@ -15,10 +15,10 @@ import { Scene } from "./scene.js";
 const CROWD = 60;
 const CONNECTIONS_MAX = 500;
 const SECONDS = 4;
-/** Together, and each of them a part. */
+/** The CPU budget that all misbehaviours share. */
 const CORE_SHARE = 0.5;
 
-/** Small enough for few to be too many, and for what takes time to be over in seconds. */
+/** Low limits and short timeouts, so that a few clients can trigger them within seconds. */
 const ENV = {
   ...LIGHT_NODES,
   RAFTKV_MAX_CONNECTIONS: String(CONNECTIONS_MAX),
@@ -53,13 +53,13 @@ describe("clients that misbehave (C5, C6, C7)", () => {
       coreShare: CORE_SHARE,
       until: wanted,
     });
-    // While this process stands still, the node cuts a crowd for its silence before it gets to what it came for: then another one comes.
+    // If this process stalls, the node may cut the clients as silent before they misbehave, so repeat as needed.
     do await misbehaviour.run(scene);
     while (!scene.isOver && !wanted.every((end) => end in scene.ends));
     return scene.ends;
   }
 
-  /** Behind the floods a busy node may need longer for its metrics than one question waits. */
+  /** Retries, because a node that is still busy with the floods may be slow to serve its metrics. */
   function cutSoFar(): Promise<number> {
     return until("the node tells whom it has cut", () => cutBy(nodes.endpoint(leader)));
   }

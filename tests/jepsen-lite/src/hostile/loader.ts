@@ -1,5 +1,5 @@
-// The process that misbehaves: `node loader.js HOST:PORT CONNECTIONS NUMBER SECONDS CORE-SHARE`. Says over its
-// channel that it is ready, begins when it is told to, and prints what it saw as one line of JSON.
+// This is the misbehaving process: `node loader.js HOST:PORT CONNECTIONS NUMBER SECONDS CORE-SHARE`. It reports over
+// IPC that it is ready, waits for a message, runs the misbehaviour, and prints the results as one line of JSON.
 import { once } from "node:events";
 import { misbehaviours } from "./misbehaviours.js";
 import { Scene } from "./scene.js";

@@ -1,18 +1,18 @@
 import type { Scene } from "./scene.js";
 
-/** What the node itself counts: whoever reads nothing does not hear of its end. */
+/** An outcome taken from the node's metrics, because a client that never reads cannot see its connection close. */
 export const CUT_BY_NODE = "cut, says the node";
 
-/** One way in which a client can be bad to a node. */
+/** One way in which a client can misbehave. */
 export interface Misbehaviour {
   readonly name: string;
-  /** In words. */
+  /** A description of the traffic, for the report. */
   readonly sends: string;
-  /** What the node must log of it; null where nothing is wrong with any single request, so that it is answered. */
+  /** The line that the node must log. It is null if the node should simply answer the requests. */
   readonly logLine: RegExp | null;
-  /** Ends of which there must be some. */
+  /** The outcomes that must each occur at least once. */
   readonly mustSee: readonly string[];
-  /** What it takes to get there; it ends by itself before. */
+  /** The minimum time limit that this misbehaviour needs. It may finish sooner. */
   readonly secondsMin?: number;
   readonly run: (scene: Scene) => Promise<void>;
 }

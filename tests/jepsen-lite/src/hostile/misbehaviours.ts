@@ -3,7 +3,7 @@ import { FLOODS } from "./floods.js";
 import { ETCD_API_FLOODS } from "./http2/floods.js";
 import type { Misbehaviour } from "./misbehaviour.js";
 
-/** @param connections how many clients "too many" are. */
+/** @param connections the number of clients in the "too many connections" case. */
 export function ofOwnProtocol(connections: number): readonly Misbehaviour[] {
   return [...badConnections(connections), ...FLOODS];
 }

@@ -9,7 +9,7 @@ export interface Target {
 
 const OPCODE = { binary: 2, close: 8, ping: 9, pong: 10 } as const;
 const FIN = 0x80;
-/** Masked, as everything from a client, with a mask of zeros: so the bytes stand as they are. */
+/** Clients must mask their frames. An all-zero mask leaves the payload unchanged. */
 const MASKED = 0x80;
 const MASK_BYTES = 4;
 
@@ -24,7 +24,7 @@ const UPGRADE = [
   "",
 ].join("\r\n");
 
-/** A WebSocket frame as a client sends it. `length` may promise more than there is. */
+/** Encodes a client's WebSocket frame. `length` may claim more bytes than there are. */
 export function frame(opcode: keyof typeof OPCODE, payload: Buffer, length = payload.length): Buffer {
   const head: number[] = [FIN | OPCODE[opcode]];
   if (length < 126) head.push(MASKED | length);
@@ -48,16 +48,16 @@ const HELLO = frame(
 );
 
 /**
- * A connection of which every byte is ours: no library answers pings, reads what comes, or keeps to any rule. `ended` tells how
- * the node ended it: `HTTP 503`, `closed 1002`, or `cut` when it went without a word.
+ * A connection that sends raw bytes, with no library to answer pings or enforce the protocol. `ended` says how the node
+ * closed it, such as `HTTP 503` or `closed 1002`. It is `cut` if the node gave no reason.
  */
 export class RawSocket {
   readonly socket: Socket;
   readonly ended: Promise<string>;
-  /** Resolves when the node took the client, or ended the connection. */
+  /** Resolves with true when the node accepts the client, or with false if the connection closes first. */
   readonly greeted: Promise<boolean>;
   answersPings = false;
-  /** Binary frames of the node behind its welcome, as far as they were read. */
+  /** The number of binary frames read after the node's welcome. */
   frames = 0;
   onFrame: () => void = () => undefined;
   #onGreeted: (greeted: boolean) => void = () => undefined;
@@ -85,13 +85,13 @@ export class RawSocket {
     this.socket.write(UPGRADE);
   }
 
-  /** Becomes a client. */
+  /** Sends the WebSocket upgrade and the hello. */
   hello(): Promise<boolean> {
     this.socket.write(Buffer.concat([Buffer.from(UPGRADE), HELLO]));
     return this.greeted;
   }
 
-  /** Waits while the socket takes nothing. False: it is gone. */
+  /** Waits while the socket's buffer is full. Returns false if the connection is closed. */
   async write(bytes: Buffer): Promise<boolean> {
     if (this.socket.destroyed || this.socket.writableEnded) return false;
     if (this.socket.write(bytes)) return true;
@@ -111,7 +111,7 @@ export class RawSocket {
     this.socket.destroy();
   }
 
-  /** Whatever comes from now on is thrown away. */
+  /** Discards all further incoming data. */
   becomeDeaf(): void {
     this.socket.removeAllListeners("data");
     this.socket.resume();

@@ -1,8 +1,8 @@
 import type { Target } from "./raw-socket.js";
 
-/** How often the loader looks at what it has used, and whether it is over. */
+/** The interval at which a throttled loader rechecks its CPU budget. */
 const SLICE_MS = 5;
-/** CPU time that may be used in one go after a rest. */
+/** The maximum CPU time that can be saved up while idle. */
 const BURST_MS = 20;
 const LOOK_MS = 20;
 const LIMIT_MS = 60_000;
@@ -10,13 +10,13 @@ const LIMIT_MS = 60_000;
 export interface SceneOptions {
   readonly target: Target;
   readonly seconds: number;
-  /** The part of one core that this process may use; 1 for no limit. */
+  /** The fraction of one core that this process may use, or 1 for no limit. */
   readonly coreShare: number;
-  /** It goes on until these ends were seen as well, for a minute at most. */
+  /** The scene continues until these outcomes have also been seen, for at most one more minute. */
   readonly until?: readonly string[];
 }
 
-/** What one misbehaviour acts in: where, for how long, and what it has seen. */
+/** The context of one misbehaviour: its target, its time and CPU budget, and the outcomes it has seen. */
 export class Scene {
   readonly target: Target;
   readonly #options: SceneOptions;
@@ -24,7 +24,7 @@ export class Scene {
   readonly #cpu = process.cpuUsage();
   readonly #ends = new Map<string, number>();
   readonly #over: Promise<void>;
-  /** CPU time used beyond the part of a core, in milliseconds; negative for what may still be used. */
+  /** The CPU time used in excess of the budget. It is negative if some budget is left. */
   #debtMs = 0;
   #debtAtMs = this.#startMs;
   #debtCpuMs = 0;
@@ -57,12 +57,12 @@ export class Scene {
     return Object.fromEntries(this.#ends);
   }
 
-  /** The rest of the time, or until what is waited for has come. */
+  /** Waits until the scene is over or `until` resolves. */
   async rest(until: Promise<unknown> = this.#over): Promise<void> {
     await Promise.race([this.#over, until]);
   }
 
-  /** Lets the event loop turn, and waits for as long as this process has used more than its part of a core; one after the other. */
+  /** Yields to the event loop, and waits while this process is over its CPU budget. Callers resume in order. */
   breathe(): Promise<void> {
     this.#queue = this.#queue.then(() => this.#rested());
     return this.#queue;

@@ -27,7 +27,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", () => {
     );
     const { clusterId } = await nodes.leader();
     const { settings } = await before.leaderLeases.on({ marginPercent: 30 });
-    // The other two are a majority without it.
+    // The other two nodes can commit the setting without n3, so wait until n3 has it.
     await until(
       "n3 knows of the leases",
       async () => (await nodes.running.get("n3")?.status())?.leaderLeases ?? null,
@@ -59,7 +59,7 @@ describe("a cluster that lost its majority for good (R21, R23, R25)", () => {
       expect((await client.leaderLeases.show()).settings, "of the group").to.deep.equal(settings);
       expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n3"]);
 
-      // The old members find nobody: they are of another cluster, and no majority of that is left.
+      // The old members belong to the previous cluster, so they must not join the new one.
       await nodes.launch("n1");
       await nodes.launch("n2");
       await client.members.add("n4", { peer: await joiner(nodes, "n4") });

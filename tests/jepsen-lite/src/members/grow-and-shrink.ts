@@ -4,13 +4,13 @@ import type { Scene } from "./show.js";
 
 const REMOVED = 77;
 
-/** One node, then three, then five, then three that were none of the first. */
+/** The cluster starts with one node, grows to five, and shrinks to three that do not include the first. */
 export const FIRST = 1;
-/** The whole of it, and one that takes little time. */
+/** The nodes added in a full run. `SMALL_GROWTH` is for a quick run. */
 export const GROWTH = ["n2", "n3", "n4", "n5"];
 export const SMALL_GROWTH = ["n2", "n3"];
 
-/** @param restMs how long the load goes on between two steps. */
+/** @param restMs how long the load runs between two steps. */
 export async function growAndShrink(scene: Scene, growth: readonly string[], restMs: number): Promise<void> {
   const { random, step } = scene;
   step("one member");
@@ -19,7 +19,7 @@ export async function growAndShrink(scene: Scene, growth: readonly string[], res
     await grow(scene, name);
     await scene.rest(restMs);
   }
-  // The first one, which knew the cluster from its beginning, goes in any case.
+  // The founding member is always among those removed.
   const others = growth.length > 2 ? [random.pick(growth)] : [];
   const leaving = random.chance(0.5) ? ["n1", ...others] : [...others, "n1"];
   for (const name of leaving) {
@@ -33,7 +33,7 @@ export async function growAndShrink(scene: Scene, growth: readonly string[], res
 async function grow(scene: Scene, name: string): Promise<void> {
   const { nodes, operator, random, step } = scene;
   await nodes.prepareToJoin(name);
-  // Both orders are right.
+  // A node may be started either before or after it is added.
   const startsFirst = random.chance(0.5);
   if (startsFirst) nodes.spawn(name);
   await operator.members.add(name, { peer: nodes.peerEndpoint(name) });
@@ -51,7 +51,7 @@ async function grow(scene: Scene, name: string): Promise<void> {
 
 async function shrink({ nodes, operator, step }: Scene, name: string): Promise<void> {
   const { name: leader } = await nodes.leader();
-  // A voter that was busy for an election timeout does not count as alive.
+  // A voter that was busy for an election timeout temporarily counts as dead, so retry.
   await untilNot("QUORUM_AT_RISK", () => operator.members.remove(name));
   const { code, stderr } = await nodes.ended(name);
   if (code !== REMOVED) throw new Error(`${name} was removed, and ended with ${code}: ${stderr}`);
@@ -61,7 +61,7 @@ async function shrink({ nodes, operator, step }: Scene, name: string): Promise<v
 async function moveLeadership({ nodes, operator, random, step }: Scene): Promise<void> {
   const { name } = await nodes.leader();
   const to = random.pick(nodes.runningNames.filter((other) => other !== name));
-  // On a busy machine one can take longer than an election timeout, and the leader leads on.
+  // On a busy machine a transfer can exceed the election timeout and be aborted, so retry.
   await untilNot("TRANSFER_FAILED", () => operator.members.transferLeadership({ to }));
   step(`${to} leads, ${name} did`);
 }

@@ -1,4 +1,4 @@
-// What the tests of a cluster whose members change do with its nodes.
+// These are helpers for the membership tests.
 import { RaftKvError } from "@raftkv/client";
 import type { ErrorCode, MemberInfo } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -6,10 +6,10 @@ import { formatHostPort, freePorts } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 
-/** For tests in which no leader may step down, and no member count as gone, because the process stood still. */
+/** A long election timeout, so that a stall of the test process does not make leaders or members look dead. */
 export const STEADY = { electionTimeoutMs: "4000" };
 
-/** Plans a node that is to join, and returns where the others are to find it. */
+/** Prepares a node to join the cluster, and returns its peer address. */
 export async function joiner(
   nodes: LocalNodes,
   name: string,
@@ -26,7 +26,7 @@ export async function newAddress(nodes: LocalNodes, name: string): Promise<strin
   return formatHostPort(address);
 }
 
-/** Waits for the end of a node that ends by itself; resolves with why. */
+/** Waits for a node to exit by itself, and returns its error. */
 export async function failureOf(nodes: LocalNodes, name: string): Promise<Error | null> {
   const why = await nodes.running.get(name)?.ended.catch((error: unknown) => error as Error);
   await nodes.stop(name);
@@ -37,7 +37,7 @@ export function member(members: readonly MemberInfo[], name: string): MemberInfo
   return members.find((one) => one.name === name);
 }
 
-/** The code with which something was refused; `done` when it was not. */
+/** Returns the error code that the promise rejects with, or `done` if it succeeds. */
 export function codeOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => "done",
@@ -45,7 +45,7 @@ export function codeOf(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Asks again while it is refused for what passes: nothing was done then. */
+/** Retries while the request fails with `passing`, a transient error that means nothing was changed. */
 export async function untilNot(passing: ErrorCode, ask: () => Promise<unknown>): Promise<void> {
   const { failure } = await until(`it is not refused with ${passing}`, () =>
     ask().then(

@@ -18,7 +18,7 @@ describe("the members of a live cluster (§4)", () => {
 
   beforeEach(() => begin());
 
-  /** A voter that was busy for an election timeout does not count as alive, until it is heard again. */
+  /** Retries, because a voter that was busy for an election timeout temporarily counts as dead. */
   function remove(name: string): Promise<void> {
     return untilNot("QUORUM_AT_RISK", () => client.members.remove(name));
   }
@@ -107,15 +107,15 @@ describe("the members of a live cluster (§4)", () => {
   it("moves leadership to the member that is named, and says why when it cannot (R20)", async () => {
     await grow("n2");
     await grow("n3");
-    // On a busy machine one can take longer than an election timeout, and the leader leads on, or not: so from whoever leads then.
+    // On a busy machine a transfer can time out, so retry from whichever node leads at that point.
     const moved = (to?: string): Promise<{ from: string; to: string }> =>
       until("leadership is handed over", async () => {
         const { name: from, term } = await nodes.leader();
         const asked = client.members.transferLeadership(to === undefined ? {} : { to });
         return asked.then(
           async (leader) => {
-            // Without a name it may be the second in a row: one that was given up before came late.
-            // With a name, another one may win the next election when the named one is slow to sync its vote.
+            // Retry if more than one election happened. An earlier, aborted transfer may take effect late, or another
+            // node may win because the named target was slow to sync its vote.
             const elections = (await nodes.leader()).term - term;
             const isNext = to === undefined ? elections === 1 : leader.name === to || elections <= 1;
             return isNext ? { from, to: leader.name } : null;
@@ -136,7 +136,7 @@ describe("the members of a live cluster (§4)", () => {
   });
 
   it("refuses what would leave no living majority, unless it is forced, and what leaves no voter with data at all", async () => {
-    // A new leader takes every member for alive at first, and would allow what must be refused here.
+    // A new leader assumes that every member is alive and would allow these removals, so avoid elections.
     await nodes.close();
     await begin(STEADY);
     expect(await codeOf(client.members.remove("n1"))).to.equal("QUORUM_AT_RISK");
@@ -189,7 +189,7 @@ describe("the members of a live cluster (§4)", () => {
     expect(await codeOf(client.members.remove("n9"))).to.equal("MEMBER_NOT_FOUND");
     await client.members.remove("n2");
     expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1"]);
-    // Many at once are done one after the other.
+    // Concurrent changes are applied one at a time.
     const names = ["a", "b", "c", "d"];
     await Promise.all(names.map((name, at) => client.members.add(name, { peer: `127.0.0.1:${at + 1}` })));
     expect((await client.members.list()).map(({ name }) => name)).to.deep.equal(["n1", ...names]);

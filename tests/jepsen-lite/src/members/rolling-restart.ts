@@ -2,7 +2,7 @@ import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import type { Scene } from "./show.js";
 
-/** @param restMs how long the load goes on between two nodes. */
+/** @param restMs how long the load runs between two restarts. */
 export async function restartAll(scene: Scene, rounds: number, restMs: number): Promise<void> {
   const { nodes, random, step } = scene;
   await scene.rest(restMs);
@@ -26,7 +26,7 @@ function shuffled(names: readonly string[], random: Random): readonly string[] {
   return names.map(() => left.splice(random.below(left.length), 1)[0] ?? "");
 }
 
-/** As an operator looks before the next one is stopped. */
+/** Waits for the node to catch up, as an operator would before stopping the next node. */
 async function caughtUp({ operator }: Scene, name: string): Promise<void> {
   await until(`${name} is alive and near the end of the log`, async () => {
     const members = await operator.members.list();

@@ -6,7 +6,7 @@ import { restartAll } from "./rolling-restart.js";
 import { show } from "./show.js";
 import type { Scene } from "./show.js";
 
-/** Short, and with a light load: the commands are for more. How long a request takes is not judged here. */
+/** Runs a short version of `command` under a light load, without checking latency. */
 async function keeps(command: string, first: number, play: (scene: Scene) => Promise<void>): Promise<void> {
   const seed = drawnSeed();
   const lines: string[] = [];

@@ -9,42 +9,42 @@ import { Load } from "../run/load.js";
 import { WORKLOADS } from "../run/workloads/all.js";
 import type { Stage, Workload } from "../run/workloads/workload.js";
 
-/** The clients' deadline: what is planned must not come near it. */
+/** The clients' timeout. A planned change must never delay a request nearly this long. */
 const CLIENT_TIMEOUT_MS = 10_000;
 
 export interface ShowOptions {
   readonly seed: number;
-  /** Pauses of a process between two operations, milliseconds at most. */
+  /** A client's maximum pause between two operations. */
   readonly pauseMs: number;
   readonly workloads: readonly string[];
-  /** Longest wait of a request that is allowed; null: none is judged. */
+  /** The maximum allowed request latency, or null for no limit. */
   readonly stallMsMax: number | null;
   readonly env: NodeJS.ProcessEnv;
   readonly tell: (line: string) => void;
 }
 
-/** What an operator has at hand while the load goes on. */
+/** The tools that a scenario uses to act as the operator while the load runs. */
 export interface Scene {
   readonly nodes: NodeProcesses;
   readonly operator: Client;
   readonly random: Random;
-  /** A line of progress, with the time, and what the clients saw so far. */
+  /** Prints a progress line with the time and the clients' totals so far. */
   readonly step: (what: string) => void;
-  /** Lets the load go on as it is. */
+  /** Lets the load run for `ms`. */
   readonly rest: (ms: number) => Promise<void>;
 }
 
 export interface ShowVerdict {
   readonly ok: boolean;
   readonly operations: number;
-  /** The longest that a request took, milliseconds. */
+  /** The latency of the slowest request. */
   readonly longestMs: number;
   readonly findings: readonly string[];
 }
 
 /**
- * Runs `play` while checked workloads go on, whose clients were told of the `first` nodes alone. No request may fail, none may
- * take longer than allowed, every history must be what was promised, and all replicas must hold the same at the end.
+ * Runs `play` under checked workloads whose clients know only the initial `first` nodes. The run passes if no request
+ * fails or exceeds the latency limit, every history is valid, and all replicas are identical at the end.
  */
 export async function show(
   first: number,
@@ -69,7 +69,7 @@ export async function show(
     for (const workload of workloads) await workload.start({ ...stage, random: random.fork() });
     await play(sceneOf({ nodes, operator, random: random.fork() }, load, tell));
     await load.rest();
-    // Whoever comes now needs to be told of a member that is there.
+    // The initial members may be gone, so the final client gets the current endpoints.
     const last = await load.client({ endpoints: nodes.runningNames.map((name) => nodes.endpoint(name)) });
     for (const workload of workloads) await workload.finish?.(stage, last);
     const statuses = await nodes.converged();
@@ -112,10 +112,10 @@ function sceneOf(
 }
 
 const SLOWEST = 3;
-/** One operation of these is more than one request: how long it takes says nothing. */
+/** These operations may span several requests, so their duration is not checked. */
 const LONG = new Set<Operation["op"]>(["watch", "txn"]);
 
-/** A request that is under way has waited until now. */
+/** Returns the totals so far. A request in flight counts with the time that it has already waited. */
 function seen(load: Load): { answered: number; failed: number; longestMs: number } {
   const history = load.history();
   let answered = 0;
@@ -154,7 +154,7 @@ function judged(
   return { ok: findings.length === 0, operations: load.spans.length, longestMs, findings };
 }
 
-/** Where to look when something took too long. */
+/** Describes the slowest requests, to help diagnose a stall. */
 function slowest(load: Load): string[] {
   const history = load.history();
   return load.spans

@@ -7,9 +7,9 @@ import { STEADY, joiner, member } from "./live-nodes.js";
 
 const KEYS = 200;
 const VALUE = "v".repeat(1_000);
-/** Cut after every hundred entries, down to nothing; a snapshot of all keys takes seconds. */
+/** The log is fully compacted every 100 entries, while sending a snapshot takes several seconds. */
 const SETTINGS = {
-  // The log keeps nothing for a member that was not heard for an election timeout.
+  // The leader retains no entries for a member that has been silent for an election timeout.
   ...STEADY,
   walSegmentBytes: "16KiB",
   checkpointEntries: "100",

@@ -13,7 +13,7 @@ import { PowerLossDisk } from "./disk.js";
 import { patchedEnv } from "../harness/patches.js";
 import type { Patch } from "../harness/patches.js";
 
-/** A node goes no further once the bootstrap's promise has resolved, and says so. */
+/** Makes a node create a marker file and hang as soon as the catalog bootstrap has resolved. */
 const STOP_BEHIND_BOOTSTRAP: Patch = {
   url: new URL("group/replica/replica.js", import.meta.resolve("@raftkv/node")).href,
   original: "await bootstrapCatalog(store);\n",
@@ -42,7 +42,7 @@ describe("the catalog, with the power cut right behind its bootstrap (S6)", () =
     const what = seed === null ? "all that was not synced is lost" : `a part of it survives, seed ${seed}`;
     it(`is there with the same bytes on all nodes: ${what}`, async () => {
       const dir = join(root, `seed-${seed}`);
-      // One disk under all three, so that the names of their directories are on it as well.
+      // All three nodes share one disk, so that the creation of their data directories can be lost too.
       const disk = new PowerLossDisk(dir, shim);
       const mark = (name: string): string => `${dir}.${name}.reached`;
       let patched = patchedEnv([STOP_BEHIND_BOOTSTRAP], `${dir}.patches`);

@@ -3,10 +3,10 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The sources stand with the others; what is compiled is beside this file's output. */
+/** The build does not copy C files, so this path points back into `src`. */
 const SOURCES = fileURLToPath(new URL("../../src/power-loss/shim", import.meta.url));
 
-/** Compiles the shim into `target`. Returns why it cannot be had here, or null. */
+/** Compiles the shim to `target`. Returns null on success, or the reason why it cannot be built. */
 export function compileShim(target: string): string | null {
   if (process.platform !== "linux") return `LD_PRELOAD is for Linux, this is ${process.platform}`;
   const sources = readdirSync(SOURCES)

@@ -51,11 +51,11 @@ describe("the shim under a whole node process, LevelDB included", () => {
       ({ args, name, result, target }) =>
         result >= 0 &&
         [...WRITES, ...NAMES].includes(name) &&
-        // Of a link the directory that is changed is the second.
+        // A link modifies the directory of its second path.
         (`${target}/`.startsWith(watched) || (name.startsWith("link") && args.includes(watched))) &&
-        // The second name of what is about to be removed, in the shadow.
+        // Ignore the hard link that the shim makes in the shadow directory before a file is removed.
         !args.includes(".power-loss>") &&
-        // Of a file that has that size already.
+        // Ignore the truncation of the lock file, which is already empty.
         !args.endsWith("/LOCK>, 0"),
     );
     const seen = new Map<string, boolean>();
@@ -84,7 +84,7 @@ describe("the shim under a whole node process, LevelDB included", () => {
   });
 });
 
-/** One node from its making to a clean end, with load, checkpoints and compactions between. */
+/** Traces one node from creation to clean shutdown, under a load that causes checkpoints and compactions. */
 async function runTraced(disk: PowerLossDisk, trace: string): Promise<void> {
   const [client, peer] = await freePorts(2);
   const node = ["node", "start", "--name", "n1", "--data-dir", join(disk.directory, "n1"), "--init"];

@@ -6,7 +6,7 @@ import { Random, temporaryDirectory } from "@raftkv/kit";
 import { compileShim } from "./compile.js";
 import { PowerLossDisk, PowerLossError } from "./disk.js";
 
-/** What every program below begins with. */
+/** Helpers that are prepended to every test program below. */
 const PRELUDE = `
 const fs = require("node:fs");
 const path = require("node:path");
@@ -22,7 +22,7 @@ const write = (name, bytes, offset) => put(name, Buffer.from(bytes), offset);
 const die = () => process.kill(process.pid, "SIGKILL");
 `;
 
-/** What is random is tried so often at one cut. */
+/** The number of files or directories that a single random cut is sampled on. */
 const TIMES = 40;
 const SEED = 1;
 
@@ -46,7 +46,7 @@ describe("a disk that loses power", () => {
   });
   after(() => rmSync(root, { recursive: true, force: true }));
 
-  /** Runs a program over the disk to its end, which is usually SIGKILL. */
+  /** Runs a program on the disk. Most programs end by killing themselves with SIGKILL. */
   function run(program: string): { status: number | null; stderr: string } {
     const env = { ...process.env, ...disk.env(".wal") };
     const { signal, status, stderr } = spawnSync(process.execPath, ["-e", PRELUDE + program], {
@@ -135,11 +135,11 @@ describe("a disk that loses power", () => {
           bytes.write(String(value));
           fs.writeSync(fd, bytes, 0, 4096, 0);
           fs.fdatasync(fd, () => { synced = value; turn(); });
-          // Of the same length, and under way at the same time.
+          // This write has the same length, and races with the sync.
           fs.writeSync(fd, Buffer.alloc(4096, "x"), 0, 4096, 0);
         };
         turn();`);
-      // Neither what was there before all of it nor half of two: one of the two writes of some turn.
+      // The file must hold exactly one of the loop's writes, not the initial contents or a mix of two writes.
       disk.cut(null);
       expect(read("f")).to.match(/^(?:\d{1,3}(\d)\1*|x*)$/);
     });
@@ -372,7 +372,7 @@ describe("a disk that loses power", () => {
   });
 
   it("what the C library writes as a stream is followed", () => {
-    // Streams of C++ are streams of C below.
+    // C++ streams are built on C streams, so Node's report writer exercises them.
     run(
       `write("f", ""); sync("."); process.report.directory = dir; process.report.writeReport("report"); sync("."); die()`,
     );

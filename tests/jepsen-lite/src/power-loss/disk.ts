@@ -5,37 +5,37 @@ import { restoreData } from "./restore-data.js";
 import type { DataFate } from "./restore-data.js";
 import { restoreNames } from "./restore-names.js";
 
-/** What a cut took away. */
+/** A summary of the changes affected by a power cut. */
 export interface Loss {
-  /** Files with unsynced changes of their bytes. */
+  /** The number of files that had unsynced data. */
   readonly files: number;
-  /** Unsynced changes of names that were undone. */
+  /** The number of unsynced directory changes that were undone. */
   readonly names: number;
 }
 
 export interface CutOptions {
   /**
-   * A file's size is metadata as names are, and file systems with a journal keep their order: a file has not grown by what was
-   * written after the first change of a name that is lost. True by default; without it sizes survive for themselves.
+   * Journaling file systems commit file sizes and directory changes in order. If true (the default), a file therefore
+   * loses all growth that followed the first lost directory change. If false, file sizes survive independently.
    */
   readonly ordered?: boolean;
 }
 
-/** The processes did what the shim cannot follow, or none of them ran under it. */
+/** A process did something that the shim cannot track, or no process loaded the shim. */
 export class PowerLossError extends Error {
   override readonly name = "PowerLossError";
 }
 
 /**
- * A directory that loses, when the power is cut, what was not synced. Processes that run with `env` change it as they like;
- * what takes the changes back is kept beside it, in `<directory>.power-loss`.
+ * A directory that loses its unsynced changes when the power is cut. Processes started with `env` modify it as usual,
+ * while the shim keeps undo journals in `<directory>.power-loss`.
  */
 export class PowerLossDisk {
   readonly directory: string;
   readonly #shadow: string;
   readonly #shim: string;
 
-  /** `shim` is the compiled library, see `compileShim`. What is in the directory counts as synced. */
+  /** `shim` is the library built by `compileShim`. The directory's existing contents count as synced. */
   constructor(directory: string, shim: string) {
     this.directory = resolve(directory);
     this.#shadow = `${this.directory}.power-loss`;
@@ -43,27 +43,27 @@ export class PowerLossDisk {
     mkdirSync(this.directory, { recursive: true });
   }
 
-  /** Where copies of the removed files are, if `env` was asked for that. */
+  /** The directory that holds the removed files selected by the argument of `env`. */
   get aside(): string {
     return join(this.#shadow, "aside");
   }
 
-  /** What a process must have in its environment to be followed. Files with a name that ends in `aside` are put aside when removed. */
+  /** Returns the environment that loads the shim. Removed files whose names end in `aside` are preserved. */
   env(aside: string | null = null): NodeJS.ProcessEnv {
     return {
       LD_PRELOAD: this.#shim,
       POWER_LOSS_DIR: this.directory,
       POWER_LOSS_SHADOW: this.#shadow,
-      // A ring would write past the shim, which refuses one: node then does without, but says so.
+      // io_uring would bypass the shim. The shim rejects it, and Node.js would then print a warning.
       UV_USE_IO_URING: "0",
       ...(aside === null ? {} : { POWER_LOSS_ASIDE: aside }),
     };
   }
 
   /**
-   * The power is gone: takes away what was not synced. All processes must have been killed (SIGKILL, so that none of them
-   * tidies up), and seen to be gone. Without `random` all of it is lost; with it a random part survives.
-   * @throws {PowerLossError} there is nothing to go by.
+   * Simulates a power cut by undoing all unsynced changes, or with `random` a random part of them. All processes must
+   * already be dead, killed with SIGKILL so that they could not clean up.
+   * @throws {PowerLossError} if the journals are missing or incomplete.
    */
   cut(random: Random | null, { ordered = true }: CutOptions = {}): Loss {
     this.#expectSound();
@@ -74,14 +74,14 @@ export class PowerLossDisk {
     const lost = restoreNames(this.directory, this.#shadow, fate);
     const grownUntil = ordered ? lost.reduce((least, time) => Math.min(least, time), Infinity) : Infinity;
     const files = this.#restoreFiles(this.directory, { random, grownUntil }, new Set());
-    // What survived is on the disk now.
+    // Everything that survived is now durable, so the journals are obsolete.
     for (const folder of ["data", "names", "kept"]) {
       rmSync(join(this.#shadow, folder), { recursive: true, force: true });
     }
     return { files, names: lost.length };
   }
 
-  /** Takes the directory away with all that belongs to it. */
+  /** Deletes the directory and its journals. */
   remove(): void {
     rmSync(this.directory, { recursive: true, force: true });
     rmSync(this.#shadow, { recursive: true, force: true });
@@ -104,7 +104,7 @@ export class PowerLossDisk {
       if (entry.isDirectory()) count += this.#restoreFiles(path, fate, seen);
       else if (entry.isFile()) {
         const { ino } = lstatSync(path);
-        // A file with two names is restored once.
+        // A file with several hard links is restored only once.
         if (seen.has(ino)) continue;
         seen.add(ino);
         count += restoreData(path, join(this.#shadow, "data", String(ino)), fate) > 0 ? 1 : 0;

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 
-/** What the shim writes, see shim/shim.h: a head of 16 bytes, then records, all little-endian. */
+/** The shim's journals (shim/shim.h) have a 16-byte header followed by records, all little-endian. */
 const MAGIC = "POWLOSS1";
 const HEAD_BYTES = 16;
 const DATA_RECORD_BYTES = 48;
@@ -9,26 +9,25 @@ const NAMES_RECORD_BYTES = 32;
 const CHANGE = 1;
 const DATA_SYNCED = 2;
 
-/** One unsynced change of a file: undone by writing `before` at `offset`, then cutting the file to `sizeBefore`. */
+/** An unsynced change to a file. To undo it, write `before` at `offset` and truncate the file to `sizeBefore`. */
 export interface DataChange {
-  /** Grows from change to change, over all files and directories. */
+  /** A timestamp that orders the changes across all files and directories. */
   readonly time: number;
   readonly offset: number;
-  /** Bytes changed. */
   readonly length: number;
   readonly sizeBefore: number;
   readonly before: Buffer;
 }
 
-/** One unsynced change of a directory. */
+/** A change to a directory. */
 export interface NamesChange {
-  /** As of a DataChange. */
+  /** A timestamp on the same scale as `DataChange.time`. */
   readonly time: number;
   readonly kind: "add" | "makeDirectory" | "remove" | "rename";
   readonly name: string;
-  /** Of a rename; else empty. */
+  /** The target of a rename. It is empty for other kinds. */
   readonly newName: string;
-  /** Where in `kept/` what was removed or replaced is; null when nothing was. */
+  /** The name in `kept/` of the file that was removed or replaced, or null if there is none. */
   readonly kept: string | null;
 }
 
@@ -41,12 +40,12 @@ const NAMES_KINDS: Readonly<Record<number, NamesChange["kind"]>> = {
 const NAMES_SYNCED = 5;
 const CANCEL = 6;
 
-/** A journal that is not what the shim writes. */
+/** A journal is malformed. */
 export class JournalError extends Error {
   override readonly name = "JournalError";
 }
 
-/** The unsynced changes of a file, oldest first. A record that a kill tore stands for a change that was not carried out. */
+/** Returns a file's unsynced changes, oldest first. A torn final record is ignored, as its change never ran. */
 export function readDataJournal(path: string): DataChange[] {
   const bytes = readJournal(path);
   const changes: (DataChange & { readonly place: number })[] = [];
@@ -75,7 +74,7 @@ export function readDataJournal(path: string): DataChange[] {
   return changes.filter(({ place }) => place >= synced);
 }
 
-/** The changes of a directory, oldest first: those that are durable, and those that are not. */
+/** Returns a directory's durable and unsynced changes, oldest first. */
 export function readNamesJournal(path: string): { durable: NamesChange[]; unsynced: NamesChange[] } {
   const bytes = readJournal(path);
   const inode = path.slice(path.lastIndexOf("/") + 1);
@@ -112,7 +111,7 @@ export function readNamesJournal(path: string): { durable: NamesChange[]; unsync
   };
 }
 
-/** Empty when there is none, or one that a kill kept from getting its head. */
+/** Returns an empty buffer if the journal is missing, or if the process was killed before writing the header. */
 function readJournal(path: string): Buffer {
   if (!existsSync(path)) return Buffer.alloc(0);
   const bytes = readFileSync(path);

@@ -12,16 +12,16 @@ import { allGenerators } from "./workload/all.js";
 import type { Depth, Load, Reach } from "./workload/generator.js";
 import { Wire } from "./workload/wire.js";
 
-/** A machine that has much else to do gets less far, but a round stays short. */
+/** Limits the wait for acknowledged writes, so that a round stays short on a busy machine. */
 const ACKNOWLEDGED_MS_MAX = 3_000;
-/** How often a cluster is cut off again while it starts, at most. */
+/** The maximum number of additional power cuts during startup in one round. */
 const STARTS_CUT_MAX = 2;
-/** A node that comes back has received a snapshot by then. */
+/** The time that a returning node needs to receive a snapshot. */
 const RECEIVES_MS_MAX = 1_500;
-/** For what a whole cluster must be able to do, on a machine that has much else to do. */
+/** The timeout is generous because the machine may be busy. */
 const CLIENT_TIMEOUT_MS = 60_000;
 
-/** The load of a round goes on for a random part of `loadMs`, and until a random part of `writes` is acknowledged. */
+/** A round's load runs for a random fraction of `loadMs`, and until a random fraction of `writes` is acknowledged. */
 export interface RoundSize {
   readonly loadMs: number;
   readonly writes: number;
@@ -30,26 +30,25 @@ export interface RoundSize {
 export interface LifeOptions {
   readonly dir: string;
   readonly shim: string;
-  /** What its processes have in their environment. */
+  /** The environment of the node processes. */
   readonly env: NodeJS.ProcessEnv;
   readonly random: Random;
-  /** As of a cut. */
+  /** See `CutOptions.ordered`. */
   readonly ordered: boolean;
   readonly size: RoundSize;
 }
 
-/** What a round showed. */
 export interface Round {
   readonly cuts: number;
-  /** Snapshots that were seen to be installed: those of a moment before the cut are not. */
+  /** The number of snapshots installed. A snapshot installed just before the cut may be missed. */
   readonly snapshots: number;
-  /** What was lost or differed; empty when the promises held. */
+  /** The problems found, if any. */
   readonly wrong: readonly string[];
 }
 
 /**
- * One cluster that lives through one power cut after the other, on the same directories. A round loads it, cuts the power at a
- * random moment, starts what survived, and compares it with what was promised.
+ * One cluster that goes through a series of power cuts. Each round applies load, cuts the power at a random moment,
+ * restarts the nodes, and compares their data with the acknowledged writes.
  */
 export class Life {
   readonly #options: LifeOptions;
@@ -57,9 +56,9 @@ export class Life {
   readonly #disks: NodeDisks;
   readonly #generators = allGenerators();
   #client: Client | null = null;
-  /** The node that was killed ahead of the others, while it is down. */
+  /** The node that was killed ahead of the others and is still down, if any. */
   #away: string | null = null;
-  /** The load waits for this before each operation. */
+  /** The load awaits this promise before each operation. */
   #held: Promise<unknown> = Promise.resolve();
   #startedMs = { first: performance.now(), last: performance.now() };
 
@@ -69,10 +68,10 @@ export class Life {
     this.#disks = disks;
   }
 
-  /** @throws {NodeFailure} it does not come up. */
+  /** @throws {NodeFailure} if the cluster does not start. */
   static async begin(options: LifeOptions): Promise<Life> {
     const { dir, shim } = options;
-    // A store that a power loss has damaged must be a finding, and not heal unseen.
+    // Healing is disabled, because it would hide a store that a power loss has damaged.
     const env = { ...options.env, RAFTKV_MAX_HEALINGS: "0" };
     const disks = new NodeDisks(shim);
     const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, dir, env, envOf: (name) => disks.env(name) });
@@ -90,7 +89,7 @@ export class Life {
     return this.#generators.reduce((sum, { acknowledged }) => sum + acknowledged, 0);
   }
 
-  /** What was wrong is returned, not thrown. */
+  /** Runs one round. Problems are returned rather than thrown. */
   async round(depth: Depth): Promise<Round> {
     const { ordered, random } = this.#options;
     const wrong: string[] = [];
@@ -100,7 +99,7 @@ export class Life {
       this.#disks.cut(this.#nodes.names, random, { ordered });
       cuts += 1;
       const first = performance.now();
-      // Now and then while they start: what an opening writes is lost in turn.
+      // Sometimes cut the power again during startup, so that the writes of recovery are lost as well.
       while (cuts <= STARTS_CUT_MAX && random.chance(0.2)) {
         this.#nodes.spawnMissing();
         await delay(random.below(1_200));
@@ -114,14 +113,14 @@ export class Life {
       snapshots += await this.#snapshotsInstalled();
     } catch (error) {
       if (!(error instanceof NodeFailure || error instanceof RaftKvError)) throw error;
-      // Clients see no more than that nobody answers.
+      // A client error only shows that no node answered, so also report the nodes that exited.
       if (error instanceof RaftKvError) wrong.push(...(await this.#ownEnds()));
       wrong.push(error.message);
     }
     return { cuts, snapshots, wrong };
   }
 
-  /** Ends its processes. The directories are kept where they are to be looked at. */
+  /** Stops the nodes, and deletes their directories unless `keep` is set. */
   async end({ keep }: { readonly keep: boolean }): Promise<void> {
     await this.#client?.close();
     await this.#nodes.close();
@@ -130,7 +129,7 @@ export class Life {
     rmSync(this.#options.dir, { recursive: true, force: true });
   }
 
-  /** Kills all three in the same moment. @throws {NodeFailure} one had ended before. */
+  /** Kills all nodes at once. @throws {NodeFailure} if a node had already exited by itself. */
   async #killAll(): Promise<void> {
     const nodes = this.#nodes;
     const gone = nodes.names.find((name) => nodes.hasEnded(name) && name !== this.#away);
@@ -139,7 +138,7 @@ export class Life {
     if (gone !== undefined) throw new NodeFailure(describeEnd(gone, await nodes.ended(gone)));
   }
 
-  /** Describes the ends of the nodes that nobody killed. */
+  /** Describes the nodes that exited without being killed. */
   async #ownEnds(): Promise<string[]> {
     const ends: string[] = [];
     for (const name of this.#nodes.names.filter((one) => this.#nodes.hasEnded(one))) {
@@ -169,7 +168,7 @@ export class Life {
       found: (what) => wrong.push(what),
     };
     const running = Promise.all(this.#generators.map((generator) => generator.run(load)));
-    // At any moment of the load, but now and then before it has got anywhere. On a slow machine it takes longer to get as far.
+    // Usually wait for some acknowledged writes, so that a slow machine also makes progress before the cut.
     const writes = random.chance(0.8) ? 1 + random.below(this.#options.size.writes) : 0;
     try {
       const moment = [delay(forMs), this.#acknowledgedMore(writes)];
@@ -178,7 +177,7 @@ export class Life {
     } finally {
       const killed = this.#killAll();
       load.stopped = true;
-      // What is in flight is answered by nobody any more.
+      // The requests in flight will never be answered.
       for (const wire of wires) wire.close();
       this.#client = null;
       await Promise.all([killed, client.close(), running]);
@@ -186,8 +185,8 @@ export class Life {
   }
 
   /**
-   * Now and then one node is away for a while, and comes back at any moment before the cut, or with the others: so it needs a snapshot, if
-   * the log has been cut behind it. Resolves with how many were installed meanwhile.
+   * Sometimes kills one node early and restarts it either before the cut or together with the others. The node then
+   * needs a snapshot if the log was compacted in the meantime. Returns the number of snapshots installed.
    */
   async #fallBehind(forMs: number): Promise<number> {
     const { ordered, random } = this.#options;
@@ -204,13 +203,13 @@ export class Life {
     await delay(awayMs);
     this.#away = null;
     this.#nodes.spawnMissing();
-    // The cut comes while it starts; or asks, receives, installs, or behind that.
+    // The cut may hit the node while it starts, while it receives or installs a snapshot, or afterwards.
     if (random.chance(0.7)) await this.#listens(name);
     await delay(backMs);
     return this.#snapshotsInstalled();
   }
 
-  /** On a busy machine a start takes many seconds. The load then waits too, or the round would grow with that time. */
+  /** Waits for the node to answer. If its startup is slow, the load is paused so that the round stays small. */
   async #listens(name: string): Promise<void> {
     const answers = this.#nodes.reach(`${name} answers`, () => this.#nodes.status(name));
     await Promise.race([answers, delay(this.#options.size.loadMs)]);
@@ -230,12 +229,12 @@ export class Life {
     const wrong: string[] = [];
     const wires: Wire[] = [];
     const reach = this.#reach(client, wires);
-    // At the same time: what one of them waits for, as for leases to end, costs the others nothing.
+    // The checks run concurrently, so that a slow one (such as waiting for leases to expire) delays no other.
     const checks = this.#generators.map((generator) => generator.check(reach, random.fork(), depth));
     try {
       for (const found of await Promise.all(checks)) wrong.push(...found);
     } finally {
-      // A check that gave up leaves others behind, which would ask nodes that are gone for ever.
+      // If one check throws, the others would otherwise keep retrying against dead nodes forever.
       for (const wire of wires) wire.close();
     }
     const replicas = await this.#nodes.converged(this.#nodes.names);
@@ -245,7 +244,7 @@ export class Life {
     return wrong;
   }
 
-  /** The log, from its first entry on, must lead to what all of them show. */
+  /** Replays the log from its first entry, and checks that the result matches the replicas' state. */
   async #compareWithReplay(replicas: readonly NodeStatus[]): Promise<string[]> {
     const { dir, random } = this.#options;
     const replica = random.pick(replicas);

@@ -3,10 +3,10 @@ import type { Random } from "@raftkv/kit";
 import { PowerLossDisk } from "./disk.js";
 import type { CutOptions } from "./disk.js";
 
-/** So often a cut loses all that was not synced, and not a random part of it. */
+/** The probability that a cut loses all unsynced changes rather than a random part of them. */
 const LOSES_ALL = 0.3;
 
-/** A disk that loses power under the directory of each node. */
+/** One `PowerLossDisk` for each node's data directory. */
 export class NodeDisks {
   readonly #shim: string;
   readonly #disks = new Map<string, PowerLossDisk>();
@@ -19,18 +19,18 @@ export class NodeDisks {
     this.#disks.set(name, new PowerLossDisk(directory, this.#shim));
   }
 
-  /** What the node's process needs to run over its disk. Removed segments are put aside for the replay of the whole log. */
+  /** Returns the environment for a node's process. Removed segments are preserved so that the log can be replayed. */
   env(name: string): NodeJS.ProcessEnv {
     return this.#disk(name).env(".wal");
   }
 
-  /** These nodes lose what they had not synced. They were killed before. */
+  /** Cuts the power of these nodes, which must already be dead. */
   cut(names: readonly string[], random: Random, options: CutOptions): void {
     const losesAll = random.chance(LOSES_ALL);
     for (const name of names) this.#disk(name).cut(losesAll ? null : random.fork(), options);
   }
 
-  /** Where the segments of a node's log are: those that it has, then those that it removed. */
+  /** Returns the directories that hold a node's current segments and its removed segments, in that order. */
   logOf(name: string): readonly string[] {
     const { aside, directory } = this.#disk(name);
     return [join(directory, "wal"), aside];

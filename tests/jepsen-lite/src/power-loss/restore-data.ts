@@ -4,18 +4,18 @@ import { readDataJournal } from "./journal.js";
 import type { DataChange } from "./journal.js";
 
 export interface DataFate {
-  /** Null: every unsynced byte is lost. */
+  /** If null, every unsynced byte is lost. */
   readonly random: Random | null;
-  /** No file has grown by what was written after this time. */
+  /** Any growth of the file after this time is lost. */
   readonly grownUntil: number;
 }
 
-/** What a disk writes as a whole, and what the page cache does. */
+/** The sector size and the page size, which are the units in which writes can survive. */
 const UNITS = [512, 4096] as const;
 
 /**
- * Takes back what a file did not have synced, or, with random numbers, some of it: any prefix of its changes, or of every
- * sector or page that they touched any version, and any size that the file had. Returns the unsynced changes.
+ * Undoes a file's unsynced changes and returns their number. With `random`, either a prefix of the changes survives, or
+ * each sector or page independently keeps one of its versions and the file gets one of its past sizes.
  */
 export function restoreData(path: string, journal: string, { grownUntil, random }: DataFate): number {
   const changes = readDataJournal(journal);
@@ -34,7 +34,7 @@ export function restoreData(path: string, journal: string, { grownUntil, random 
   return changes.length;
 }
 
-/** The largest size that the file had, or has, without the changes that came later and made it grow. */
+/** Returns the largest size that the file had before it first grew after `grownUntil`. */
 function sizeBeforeGrowth(changes: readonly DataChange[], size: number, grownUntil: number): number {
   const sizes = [...changes.map(({ sizeBefore }) => sizeBefore), size];
   const grew = changes.findIndex(
@@ -43,7 +43,7 @@ function sizeBeforeGrowth(changes: readonly DataChange[], size: number, grownUnt
   return Math.max(...(grew < 0 ? sizes : sizes.slice(0, grew + 1)));
 }
 
-/** Leads back from the state behind the last of these changes to the one before the first. */
+/** Undoes the changes, newest first. */
 function undo(file: number, changes: readonly DataChange[]): void {
   for (const { before, offset, sizeBefore } of changes.toReversed()) {
     writeAt(file, before, offset);
@@ -51,7 +51,7 @@ function undo(file: number, changes: readonly DataChange[]): void {
   }
 }
 
-/** Every unit that a change touched gets a version of its own, from the durable one to the newest. */
+/** Gives each modified unit a random version, anywhere from the durable one to the newest. */
 function mix(file: number, changes: readonly DataChange[], random: Random): void {
   const unit = random.pick(UNITS);
   const { size } = fstatSync(file);
@@ -59,7 +59,7 @@ function mix(file: number, changes: readonly DataChange[], random: Random): void
   for (const change of changes.toReversed()) versions.goBack(change);
   const keeps = random.pick([0.1, 0.5, 0.9]);
   for (const [offset, contents] of versions.all()) {
-    // Newest first.
+    // The versions are ordered newest first.
     const chosen = random.chance(keeps) ? 0 : random.between(1, contents.length - 1);
     const bytes = contents[chosen];
     if (bytes !== undefined) writeAt(file, bytes, offset);
@@ -67,7 +67,7 @@ function mix(file: number, changes: readonly DataChange[], random: Random): void
   ftruncateSync(file, sizeAfter([...changes.map(({ sizeBefore }) => sizeBefore), size], unit, random));
 }
 
-/** A size that the file had, or one on the way. */
+/** Picks a size that the file once had, or a multiple of `unit` between those sizes. */
 function sizeAfter(sizes: readonly number[], unit: number, random: Random): number {
   if (random.chance(0.5)) return sizes.at(-1) ?? 0;
   if (random.chance(0.5)) return random.pick(sizes);
@@ -75,11 +75,11 @@ function sizeAfter(sizes: readonly number[], unit: number, random: Random): numb
   return Math.max(least, random.between(Math.floor(least / unit), Math.floor(most / unit)) * unit);
 }
 
-/** The versions of the units that changes touched, found by going back through these. */
+/** Reconstructs all versions of each modified unit by undoing the changes in memory. */
 class UnitVersions {
   readonly #file: number;
   readonly #unit: number;
-  /** By offset; newest first, the one as it is now at the end while going back. */
+  /** The versions of each unit by offset, newest first. */
   readonly #versions = new Map<number, Buffer[]>();
 
   constructor(file: number, unit: number) {
@@ -93,7 +93,7 @@ class UnitVersions {
     for (let at = Math.floor(offset / unit) * unit; at < end; at += unit) {
       const versions = this.#at(at);
       const older = Buffer.from(versions.at(-1) ?? Buffer.alloc(unit));
-      // Of this unit: what stood there before, then zeros where the file ended.
+      // Restore the unit's previous bytes, with zeros beyond the previous end of the file.
       const from = Math.max(offset, at);
       const to = Math.min(end, at + unit);
       older.fill(0, from - at, to - at);

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { readNamesJournal } from "./journal.js";
 import type { NamesChange } from "./journal.js";
 
-/** How many of a directory's unsynced changes survive, the oldest first: they do as a prefix, in order. */
+/** Chooses how many of a directory's unsynced changes survive. The survivors are always the oldest ones. */
 export type NamesFate = (unsynced: number) => number;
 
 /**
- * Takes back what the directories below `root` did not have synced. From the top down: a directory whose own name is
- * lost is gone with all that is in it. Returns the times of the changes that were lost.
+ * Undoes unsynced changes in `root` and its subdirectories, and returns the times of the lost changes. It works top
+ * down, so a directory whose own entry is lost disappears with all its contents.
  */
 export function restoreNames(root: string, shadow: string, fate: NamesFate): number[] {
   const journal = join(shadow, "names", String(lstatSync(root).ino));
@@ -22,7 +22,7 @@ export function restoreNames(root: string, shadow: string, fate: NamesFate): num
   return times;
 }
 
-/** A process may have been killed between a record and what it speaks of: then there is nothing to undo. */
+/** The process may have died after writing the record but before making the change, leaving nothing to undo. */
 function undo(directory: string, keptIn: string, { kind, name, newName, kept }: NamesChange): void {
   const path = join(directory, name);
   switch (kind) {
@@ -44,7 +44,7 @@ function undo(directory: string, keptIn: string, { kind, name, newName, kept }: 
   }
 }
 
-/** Unlike existsSync it sees a symbolic link that leads nowhere. */
+/** Unlike existsSync, this also finds a dangling symbolic link. */
 function exists(path: string): boolean {
   return existsSync(path) || lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 }

@@ -8,10 +8,10 @@ import type { Control } from "../harness/patches.js";
 import { run } from "./run.js";
 import type { Mode, RoundReport } from "./run.js";
 
-/** `npm run power-loss` goes on for longer. */
+/** `npm run power-loss` runs more rounds. */
 const ROUNDS = 1;
 const SMALL_ROUND = { loadMs: 500, writes: 400 };
-/** A run stops at the first round that shows what a control breaks, and most rounds do. */
+/** This is only an upper limit. Most rounds expose a control's bug, and the run stops at the first that does. */
 const CONTROL_ROUNDS = 20;
 
 describe("three node processes that lose power together (S1, S3, W3, W11)", () => {

@@ -7,7 +7,7 @@ import type { RoundSize } from "./life.js";
 import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../harness/patches.js";
 import type { Control, Patch } from "../harness/patches.js";
 
-/** After so many cuts a cluster ends, and the next begins with other settings. */
+/** After this many rounds, the cluster is replaced by a new one with different settings. */
 const ROUNDS_OF_A_LIFE = 20;
 const FULL_ROUND: RoundSize = { loadMs: 1_800, writes: 1_000 };
 
@@ -16,25 +16,25 @@ export type Mode = "sync" | "nosync";
 export interface RunOptions {
   readonly rounds: number;
   readonly seed: number;
-  /** Null: one cluster after the other, in turn. */
+  /** If null, successive clusters alternate between the modes. */
   readonly mode: Mode | null;
   readonly control: Control | null;
-  /** As of a cut. */
+  /** See `CutOptions.ordered`. */
   readonly ordered: boolean;
-  /** Where the clusters are kept. */
+  /** The parent directory of the clusters. */
   readonly dir: string;
   readonly shim: string;
-  /** The default is that of `npm run power-loss`. */
+  /** Defaults to the size that `npm run power-loss` uses. */
   readonly size?: RoundSize;
-  /** Settings of the nodes, where the seed draws none. */
+  /** Node settings. The settings chosen by the seed take precedence. */
   readonly env?: NodeJS.ProcessEnv;
-  /** False: no further round. */
+  /** Returns false to stop the run. */
   readonly onRound: (round: RoundReport) => boolean;
 }
 
 export interface RoundReport {
   readonly round: number;
-  /** Of the cluster: a run with this seed begins with the same settings and choices. */
+  /** The cluster's seed. A run with this seed starts with the same settings and random choices. */
   readonly seed: number;
   readonly mode: Mode;
   readonly cuts: number;
@@ -42,18 +42,18 @@ export interface RoundReport {
   readonly seconds: number;
   readonly acknowledged: number;
   readonly wrong: readonly string[];
-  /** What is left of a cluster that lost something. */
+  /** The directory in which a failed cluster was preserved. */
   readonly keptIn: string | null;
 }
 
 export interface RunResult {
   readonly rounds: number;
   readonly cuts: number;
-  /** Rounds after which something was lost, or differed. */
+  /** The number of rounds that found lost data or differing replicas. */
   readonly lost: number;
 }
 
-/** Runs round after round. A cluster that lost something is kept for a closer look, and the next round begins another. */
+/** Runs the rounds. A cluster that fails is preserved for inspection, and the next round starts a new cluster. */
 export async function run(options: RunOptions): Promise<RunResult> {
   let [rounds, cuts, lost] = [0, 0, 0];
   for (let cluster = 0; rounds < options.rounds; cluster += 1) {
@@ -70,7 +70,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   return { rounds, cuts, lost };
 }
 
-/** One cluster from its beginning to its end, or to the first round that shows something wrong. */
+/** Runs one cluster through its rounds, stopping at the first round that finds a problem. */
 async function* liveOnce(
   { control, dir, env: given, ordered, shim, size = FULL_ROUND }: RunOptions,
   { mode, rounds, seed }: { readonly mode: Mode; readonly rounds: number; readonly seed: number },
@@ -124,7 +124,7 @@ async function* liveOnce(
   }
 }
 
-/** Small limits, so that segments, checkpoints and compactions come often and together. */
+/** Picks small limits at random, so that segment switches, checkpoints and compactions often overlap. */
 function settings(random: Random): NodeJS.ProcessEnv {
   return {
     RAFTKV_WAL_SEGMENT_BYTES: random.pick(["64KiB", "256KiB", "1MiB", "4MiB"]),
@@ -144,7 +144,7 @@ function settings(random: Random): NodeJS.ProcessEnv {
 }
 
 function patches(control: Control | null, random: Random): readonly Patch[] {
-  // With the memtable as it is shipped, half of the time.
+  // Half of the clusters keep the default memtable size.
   const memtable = random.chance(0.5) ? [] : [memtablePatch(random.pick(MEMTABLE_BYTES))];
   return control === null ? memtable : [...memtable, ...CONTROLS[control]];
 }

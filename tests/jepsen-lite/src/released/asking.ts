@@ -1,12 +1,12 @@
 import type { NodeStatus } from "@raftkv/node";
 import { PATIENCE_MS } from "@raftkv/kit";
 
-/** While authentication is off a login does no harm, and 0.1.0 takes no notice of it. */
+/** It is always safe to send this login: it is harmless while authentication is off, and 0.1.0 ignores it. */
 export const ROOT_LOGIN = { user: "root", password: "root's pässword" } as const;
 
 const AUTHORIZATION = `Basic ${Buffer.from(`${ROOT_LOGIN.user}:${ROOT_LOGIN.password}`).toString("base64")}`;
 
-/** Asks as root, since nobody else is shown hashes once authentication is on. @throws the node refuses, or does not answer. */
+/** Fetches a node's status as root, the only user who can see hashes when authentication is on. */
 export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus> {
   const response = await fetch(`http://${endpoint}/v1/status${query}`, {
     headers: { authorization: AUTHORIZATION, connection: "close" },
@@ -16,7 +16,7 @@ export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus
   return (await response.json()) as NodeStatus;
 }
 
-/** Gives the code that a request fails with. */
+/** Returns the error code that a request fails with. */
 export function codeOf(request: Promise<unknown>): Promise<unknown> {
   return request.then(
     () => "no error",

@@ -21,7 +21,7 @@ export interface Package extends Manifest {
   readonly folder: string;
 }
 
-/** One name that a program can import, such as `@raftkv/node/configuration`. */
+/** An importable module, such as `@raftkv/node/configuration`. */
 export interface EntryPoint {
   readonly specifier: string;
   readonly code: string;
@@ -34,7 +34,7 @@ export interface Answer {
   readonly stderr: string;
 }
 
-/** Today's types stand for every build: the tests use only what a release had. */
+/** The current types are used for every build, so the tests must call only what the release already had. */
 interface Modules {
   "@raftkv/cli": typeof Cli;
   "@raftkv/client": typeof Client;
@@ -45,7 +45,7 @@ interface Modules {
 
 type RunCommandLine = (args: readonly string[], context: object) => Promise<number>;
 
-/** The packages in `root/packages`. */
+/** Returns the packages in `root/packages`. */
 export function packagesIn(root: string): Package[] {
   return readdirSync(join(root, "packages")).flatMap((name) => {
     const folder = join(root, "packages", name);
@@ -54,7 +54,7 @@ export function packagesIn(root: string): Package[] {
   });
 }
 
-/** A compiled raftkv: today's, or a release. Everything is found through the manifests, so files may move. */
+/** A compiled raftkv, either the current one or a release. Files are found through package.json, so they may move. */
 export class Build {
   readonly packages: readonly Package[];
   readonly entryPoints: readonly EntryPoint[];
@@ -75,7 +75,7 @@ export class Build {
     );
   }
 
-  /** The file that runs as `raftkv`. */
+  /** The path of the `raftkv` executable. */
   get executable(): string {
     const { folder, bin } = this.#package("@raftkv/cli");
     if (bin?.["raftkv"] === undefined) throw new Error(`${folder} has no command raftkv`);
@@ -88,12 +88,12 @@ export class Build {
     return (await import(pathToFileURL(entry.code).href)) as Modules[Name];
   }
 
-  /** Streams, keys that expire, users and etcd's API came together, with the package of the last. */
+  /** Streams, expiring keys and users were released together with the package `@raftkv/etcd`. */
   get hasStreams(): boolean {
     return this.packages.some(({ name }) => name === "@raftkv/etcd");
   }
 
-  /** Every compiled file of a package, with its text. */
+  /** Returns the path and text of every compiled file in a package. */
   compiled(name: string): { readonly path: string; readonly text: string }[] {
     const dist = join(this.#package(name).folder, "dist");
     return readdirSync(dist, { recursive: true, encoding: "utf8" })
@@ -120,7 +120,7 @@ export class Build {
     return { exitCode, ...printed };
   }
 
-  /** The package does not export that function, so it is looked for by its name. */
+  /** The package does not export `runCommandLine`, so this searches its compiled files. */
   async #findRunCommandLine(): Promise<RunCommandLine> {
     const file = this.compiled("@raftkv/cli").find(({ text }) =>
       /^export (?:async )?function runCommandLine\(/m.test(text),

@@ -17,7 +17,7 @@ import { complaintOf, runTool } from "./run-tool.js";
 const CACHE = join(ROOT, "node_modules", ".cache", "raftkv-released");
 const TSC = join(ROOT, "node_modules", "typescript", "bin", "tsc");
 
-/** Tells why a release cannot be built here; null when it can. */
+/** Returns the reason why the release cannot be built on this machine, or null. */
 export function whyNoReleasedBuild({ commit, version }: Release): string | null {
   const git = complaintOf("git", ["cat-file", "-e", `${commit}^{commit}`], ROOT);
   if (git !== null) {
@@ -28,8 +28,8 @@ export function whyNoReleasedBuild({ commit, version }: Release): string | null 
 }
 
 /**
- * Gives a release, compiled from git's history with the libraries that this checkout has installed.
- * It is built under a name of its own and then renamed, so two callers at once never see half of a build.
+ * Compiles a release from git history, using the libraries installed in this checkout. It is built in a temporary
+ * directory and then renamed, so a concurrent caller never sees a partial build.
  */
 export async function releasedBuild(release: Release): Promise<Build> {
   const place = join(CACHE, cacheKey(release));
@@ -38,11 +38,11 @@ export async function releasedBuild(release: Release): Promise<Build> {
   const draft = mkdtempSync(join(realpathSync(CACHE), "draft-"));
   try {
     await compileInto(draft, release);
-    // A temporary directory is closed to other users, who may run the tests next.
+    // mkdtemp makes the directory private, but another user may run the tests next.
     chmodSync(draft, 0o755);
     renameSync(draft, place);
   } catch (error) {
-    // Somebody else was faster, and has built the same.
+    // The rename fails if another process has finished the same build first.
     if (!existsSync(place)) throw error;
   } finally {
     rmSync(draft, { recursive: true, force: true });
@@ -50,7 +50,7 @@ export async function releasedBuild(release: Release): Promise<Build> {
   return new Build(place);
 }
 
-/** The links of a build lead to exact versions of libraries, so other versions need another build. */
+/** A build links to exact library versions, so those versions are part of the cache key. */
 function cacheKey({ commit }: Release): string {
   const libraries = TODAY.packages.flatMap(({ dependencies = {} }) => Object.keys(dependencies));
   const places = [...new Set(libraries)].sort().map((name) => relative(ROOT, installed(name)));
@@ -70,15 +70,15 @@ async function compileInto(draft: string, { commit }: Release): Promise<void> {
       const target = packages.find((one) => one.name === name)?.folder ?? installed(name);
       const link = join(folder, "node_modules", name);
       mkdirSync(dirname(link), { recursive: true });
-      // A relative link still holds after the rename.
+      // A relative link remains valid after the rename.
       symlinkSync(relative(dirname(link), target), link);
     }
   }
-  // Its types were checked when it was released; a newer compiler may have new objections.
+  // The release was type-checked at the time, and a newer compiler might report new errors.
   await runTool(process.execPath, [TSC, "-b", "--noCheck", ...packages.map(({ folder }) => folder)], draft);
 }
 
-/** Where this checkout has a library, whichever of its packages asked for it. */
+/** Returns the path of a library that any package in this checkout has installed. */
 function installed(name: string): string {
   const folders = [...TODAY.packages.map(({ folder }) => folder), join(ROOT, "tests", "jepsen-lite"), ROOT];
   const found = folders.map((folder) => join(folder, "node_modules", name)).find((path) => existsSync(path));

@@ -1,4 +1,4 @@
-// Writes what lies in `carried/`, with a release as git's history has it. README.md says when to run it.
+// This program regenerates the files in `carried/` from a release. README.md says when to run it.
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { temporaryDirectory } from "@raftkv/kit";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";

@@ -9,7 +9,7 @@ import { MixedCluster } from "./mixed/mixed-cluster.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
 import { RELEASES } from "./releases.js";
 
-/** Turns authentication on, and has the clients of these builds use all that came with log format 6. */
+/** Enables authentication, and makes each build's client use all the features of log format 6. */
 async function useStreamsAndUsers(cluster: MixedCluster, builds: Record<string, Build>): Promise<void> {
   const root = await cluster.connect(TODAY);
   await root.auth.addUser(ROOT_LOGIN.user, ROOT_LOGIN.password);
@@ -74,20 +74,20 @@ for (const release of RELEASES) {
         if (released.hasStreams) await useStreamsAndUsers(cluster, builds);
         await cluster.expectServing(old);
 
-        // A node of today gets its snapshot from a released leader.
+        // A current node receives a snapshot from a leader that runs the release.
         await cluster.kill("n1");
         await cluster.returnBySnapshot("n1", TODAY);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 
-        // It leads the released ones, and sends a snapshot to one of them.
+        // The current node leads the released nodes, and sends a snapshot to one of them.
         await cluster.lead("n1");
         await cluster.stop("n2");
         await cluster.returnBySnapshot("n2", released);
         await cluster.expectServing(old);
         await cluster.expectSameState();
 
-        // The last released node follows two of today, then leads them, and is killed while it does.
+        // The last released node follows two current nodes, then leads them, and is killed as leader.
         await cluster.stop("n2");
         await cluster.start("n2", TODAY);
         await cluster.expectServing(old);
@@ -95,7 +95,7 @@ for (const release of RELEASES) {
         await cluster.expectServing(old);
         await cluster.expectSameState();
         await cluster.kill("n3");
-        // All that run know the new format, but the third may come back as it was.
+        // Both running nodes support the new format, but it must stay off because n3 could return without an upgrade.
         await cluster.expectServing(old);
 
         await cluster.start("n3", TODAY);

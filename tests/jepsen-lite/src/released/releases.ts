@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { ROOT } from "./build.js";
 
-/** A version that people run, so that both promises hold for it. */
+/** A released version. Programs written for it and data stored by it must work with every later build. */
 export interface Release {
   readonly version: string;
   readonly commit: string;
@@ -14,7 +14,7 @@ export const RELEASES = [
   { version: "0.2.0", commit: "086166fae74676fc2550d25c087e4d4278ba93e0", storeFormat: 6, logFormat: 6 },
 ] as const satisfies readonly Release[];
 
-/** Gives the path of a file that a release left for these tests. It lies among the sources, since the compiler copies nothing. */
+/** Returns the path of a release's fixture file. The path is in `src`, because the build copies no data files. */
 export function carried({ version }: Release, file: string): string {
   return join(ROOT, "tests", "jepsen-lite", "src", "released", "carried", version, file);
 }

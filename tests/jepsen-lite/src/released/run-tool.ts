@@ -3,7 +3,7 @@ import { execFile, spawnSync } from "node:child_process";
 const RUN_MS_MAX = 240_000;
 const LOOK_MS_MAX = 30_000;
 
-/** Runs a program to its end. @throws it failed or took too long; the error has all that it printed. */
+/** Runs a program. If it fails or times out, rejects with an error that includes its output. */
 export function runTool(file: string, args: readonly string[], cwd: string): Promise<void> {
   return new Promise((resolve, reject) => {
     execFile(file, args, { cwd, timeout: RUN_MS_MAX, killSignal: "SIGKILL" }, (error, stdout) => {
@@ -13,7 +13,7 @@ export function runTool(file: string, args: readonly string[], cwd: string): Pro
   });
 }
 
-/** What a program that is only asked a question complains of; null when it ends with 0. */
+/** Runs a quick command, and returns its error message, or null if it exits with 0. */
 export function complaintOf(file: string, args: readonly string[], cwd: string): string | null {
   const { error, status, stderr } = spawnSync(file, args, { cwd, encoding: "utf8", timeout: LOOK_MS_MAX });
   if (error !== undefined) return error.message;

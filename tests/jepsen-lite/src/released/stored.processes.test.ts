@@ -36,14 +36,14 @@ async function withClient<T>(endpoint: string, use: (client: Client) => Promise<
 
 async function expectContents(endpoint: string, expected: Contents): Promise<void> {
   const { logFormat, ...found } = await withClient(endpoint, (client) => readContents(client, endpoint));
-  // A later build may raise the format that is in force.
+  // A later build may upgrade the log format.
   expect(logFormat).to.be.at.least(expected.logFormat ?? Infinity);
   for (const [name, value] of Object.entries(found)) {
     expect(value, name).to.deep.equal(expected[name as keyof Contents]);
   }
 }
 
-/** Tries the logins, and then turns authentication off, so that all else is read as for a release without users. */
+/** Checks the logins, then disables authentication so that the remaining checks are the same for every release. */
 async function expectLogins(endpoint: string, { logins }: Shown): Promise<void> {
   await until("today's format is in force", async () => (await statusOf(endpoint)).logFormat === LOG_FORMAT);
   if (logins === null) return;
@@ -70,7 +70,7 @@ async function expectShown(endpoint: string, { contents, more }: Shown): Promise
   expect(found).to.deep.include({ users: more.users, roles: more.roles, etcdLease: more.etcdLease });
 }
 
-/** The release's consumer has taken the records below `next`, and today's must take each of the others once (C12). */
+/** The release's consumer stopped at `next`. The current consumer must receive each remaining record once (C12). */
 async function expectConsumerGoesOn(
   client: Client,
   { next, end }: { next: number; end: number },

@@ -8,7 +8,7 @@ import { PARTS } from "./surface/parts.js";
 describe("today's build still has what a program written against a release uses", function () {
   this.timeout(180_000);
 
-  // The command runs in this process, so the warnings that its user would see come here.
+  // The command runs in this process, so any warnings meant for its user arrive here.
   const warnings: string[] = [];
   const note = ({ code, message }: Error & { code?: string }): void => {
     if (code?.startsWith("RAFTKV_") === true) warnings.push(message);

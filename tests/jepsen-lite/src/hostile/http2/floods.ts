@@ -43,15 +43,15 @@ function call(id: number, headers: Buffer, body: Buffer, flags = END_STREAM): Bu
 }
 
 interface Flood {
-  /** What a connection sends first. */
+  /** Returns the bytes that a connection sends first. */
   readonly first?: (client: RawHttp2) => Buffer;
-  /** What it sends over and over, for as long as the socket takes it. */
+  /** Returns the bytes that are then sent repeatedly, as fast as the socket accepts them. */
   readonly next: (client: RawHttp2) => Buffer;
   readonly isDeaf?: boolean;
   readonly clients?: number;
 }
 
-/** A client whose connection ends comes again. */
+/** Each client reconnects when its connection is closed. */
 function flood({ first, next, isDeaf = false, clients = CLIENTS }: Flood): Misbehaviour["run"] {
   const one = async (scene: Scene): Promise<void> => {
     while (!scene.isOver) {
@@ -94,7 +94,7 @@ function post(path: string, body: Buffer): Misbehaviour["run"] {
   return async (scene) => void (await Promise.all(Array.from({ length: CLIENTS }, () => one(scene))));
 }
 
-/** What clients of etcd's API can do to a node. */
+/** Misbehaving clients of etcd's API. */
 export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
   {
     name: "gRPC: flood of puts",

@@ -10,10 +10,10 @@ const PING_MARK = 0x66757a7a;
 const END_MS = 30_000;
 
 export interface FuzzCounts {
-  /** Frames that the node has read for sure, since it answered a ping behind them. The pings are not counted. */
+  /** The number of frames that the node certainly read, because it answered a later ping. Pings are not counted. */
   frames: number;
   connections: number;
-  /** How the connections ended, and what else is worth telling. */
+  /** Counts how the connections ended, along with any `FAULTS`. */
   readonly ends: Map<string, number>;
 }
 
@@ -23,7 +23,7 @@ export const FAULTS = {
   hung: "never ended",
 } as const;
 
-/** Sends random frames over one connection after the other, until `counts` has reached so many. */
+/** Sends random frames over successive connections until `counts.frames` reaches `frames`. */
 export async function fuzz(
   target: Target,
   frames: number,
@@ -50,7 +50,7 @@ export async function fuzz(
       }, END_MS);
       count(await client.ended);
       clearTimeout(timer);
-      // A frame whose length was damaged may have swallowed a part of a ping.
+      // A frame with a damaged length may swallow part of a ping, so implausible counts are ignored.
       counts.frames += read <= 2 * STEPS_OF_CONNECTION ? read : 0;
       counts.connections += 1;
     }

@@ -7,12 +7,12 @@ const MODULE = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible";
 const CACHE = resolve("node_modules", ".cache", "h2spec");
 
 export interface H2specVerdict {
-  /** Its last line, with the counts. */
+  /** The last line of h2spec's output, which has the totals. */
   readonly summary: string;
   readonly failed: readonly string[];
 }
 
-/** The program on the PATH, or one that Go builds once. Null: there is neither. */
+/** Finds h2spec on the PATH, or builds it once with Go. Returns null if neither works. */
 export function findH2spec(): string | null {
   if (spawnSync("h2spec", ["--version"]).status === 0) return "h2spec";
   const built = resolve(CACHE, "h2spec");

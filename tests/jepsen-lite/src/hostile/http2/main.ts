@@ -13,7 +13,7 @@ import { findH2spec, runH2spec } from "./h2spec.js";
 const WARM_UP = 0.1;
 /** Compiled code and the garbage collector's own tables grow by less than this. */
 const GROWTH_BYTES_MAX = 4 * 1024 * 1024;
-/** Cases of h2spec that may fail without TLS, and why. */
+/** The h2spec cases that may fail without TLS, each with the reason. */
 const EXCUSED: Readonly<Record<string, string>> = {
   "Sends invalid connection preface": "the address also speaks HTTP/1.1, and answers such bytes with its 400",
 };

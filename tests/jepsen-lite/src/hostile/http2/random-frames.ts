@@ -16,7 +16,7 @@ import {
 const key = Buffer.from("key");
 const range = { key, range_end: Buffer.of(0), limit: 3, serializable: true };
 
-/** Only calls that change nothing as they stand, so that what the node keeps afterwards is a leak and not data. */
+/** These calls are all read-only, so any memory that the node retains afterwards is a leak rather than data. */
 const CALLS = [
   [KV.Range.path, encode(KV.Range.request, range)],
   [
@@ -48,10 +48,10 @@ const ODD_HEADERS = [
   Buffer.of(0x40, 1, 0x61, 1, 0x62, 0xbe),
 ];
 const EDGES = [0, 1, 5, 16_384, 65_535, 2 ** 24, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1];
-/** Damage to a frame's own bytes mostly ends its connection. So it is rare, and connections get far enough to have a history. */
+/** A damaged frame usually closes the connection, so damage is rare enough for connections to build up state. */
 const FRAMES_PER_DAMAGE = 100;
 
-/** Makes the frames of one connection: calls in any order and cut anywhere, with damaged messages, headers and frames. */
+/** Generates one connection's frames: interleaved calls, split at random, with some parts damaged. */
 export class RandomFrames {
   readonly #random: Random;
   readonly #streams: { readonly id: number; readonly call: Call }[] = [];
@@ -60,7 +60,7 @@ export class RandomFrames {
     this.#random = random;
   }
 
-  /** One frame, or several that belong together. */
+  /** Returns one frame, or several that belong together. */
   next(): Buffer[] {
     return this.#sound().map((bytes) =>
       this.#random.below(FRAMES_PER_DAMAGE) === 0 ? this.#damaged(bytes) : bytes,
@@ -81,7 +81,7 @@ export class RandomFrames {
       return [
         frame(10 + this.#random.below(246), this.#random.below(256), id, this.#noise(this.#random.below(40))),
       ];
-    // Now and then a frame of a known type that is random all through.
+    // Occasionally send a frame of a known type with random flags and payload.
     const type = this.#random.below(8) === 0 ? this.#random.below(10) : TYPE.data;
     return [
       frame(type, type === TYPE.data ? 0 : this.#random.below(256), id, this.#noise(this.#random.below(40))),

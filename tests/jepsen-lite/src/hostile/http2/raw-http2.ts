@@ -42,7 +42,7 @@ export function setting(id: number, value: number): Buffer {
   return frame(TYPE.settings, 0, 0, Buffer.concat([Buffer.of(0, id), word(value)]));
 }
 
-/** A header that the table does not keep. Name and value are shorter than 127 bytes. */
+/** Encodes an HPACK literal header without indexing. The name and value must be shorter than 127 bytes. */
 export function header(name: string, value: string): Buffer {
   return Buffer.from([0, name.length, ...Buffer.from(name), value.length, ...Buffer.from(value)]);
 }
@@ -56,7 +56,7 @@ export function callHeaders(path: string): Buffer {
   ]);
 }
 
-/** A message of gRPC. `length` may promise more than there is. */
+/** Encodes a gRPC message. `length` may claim more bytes than there are. */
 export function message(bytes: Buffer, length = bytes.length): Buffer {
   return Buffer.concat([Buffer.of(0), word(length), bytes]);
 }
@@ -66,7 +66,7 @@ export const PREFACE = Buffer.concat([
   frame(TYPE.settings, 0, 0),
 ]);
 
-/** A connection of HTTP/2 of which every byte is ours. `ended` tells how the node ended it: `GOAWAY 11`, or `cut`. */
+/** An HTTP/2 connection that sends raw bytes. `ended` says how the node closed it, such as `GOAWAY 11` or `cut`. */
 export class RawHttp2 {
   readonly socket: Socket;
   readonly ended: Promise<string>;
@@ -95,7 +95,7 @@ export class RawHttp2 {
     return (this.#nextId += 2) - 2;
   }
 
-  /** Resolves when the kernel has taken it; with false when the connection has ended. */
+  /** Resolves when the kernel has accepted the bytes, or with false if the connection is closed. */
   write(bytes: Buffer): Promise<boolean> {
     if (!this.socket.writable) return Promise.resolve(false);
     return new Promise((resolve) => this.socket.write(bytes, (error) => resolve(!error)));

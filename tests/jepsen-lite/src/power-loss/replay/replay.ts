@@ -12,9 +12,10 @@ import type { EntryPlace } from "./whole-log.js";
 const ENTRIES_AT_ONCE_MAX = 300;
 
 /**
- * A fourth replica: applies the whole log, from the first entry to `index`, to an empty store, in batches of random sizes. `logs` are the
- * folders of each node's segments, first of the one that has applied `index`; `under` is on the same file system as they are.
- * @throws {Error} an entry is missing.
+ * Applies the log from its first entry up to `index` to an empty store, in batches of random sizes.
+ * @param logs each node's segment directories, starting with a node that has applied `index`.
+ * @param under a scratch directory on the same file system as the logs.
+ * @throws {Error} if an entry is missing.
  */
 export async function replayLog(
   logs: readonly (readonly string[])[],

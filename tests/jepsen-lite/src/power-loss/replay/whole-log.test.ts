@@ -8,7 +8,7 @@ import { wholeLog } from "./whole-log.js";
 
 const GROUP = groupId(1);
 
-/** What one append wrote: a base of index and term before it, then entries [from, to) of a term. */
+/** One append: an optional log base, followed by the entries [from, to) of one term. */
 interface Written {
   readonly base?: readonly [index: number, term: number];
   readonly entries?: readonly [from: number, to: number, term: number];
@@ -49,7 +49,7 @@ describe("the whole log out of those of several nodes (§3.5)", () => {
   });
 
   it("fills the gap that a snapshot left from a log that has the entry behind it, in the same term", async () => {
-    // What it had of entry 4 was never committed; what the third has of it was neither.
+    // The versions of entry 4 in the logs "a" and "b" were never committed.
     const behind = await nodeLog("a", [
       { base: [0, 0], entries: [1, 5, 1] },
       { base: [6, 3] },

@@ -6,7 +6,7 @@ import type { InspectedRecord } from "raft-ts";
 const SEGMENT = /^\d{16}\.wal$/;
 const ENTRY_TYPES = new Set(["command", "noop", "configuration"]);
 
-/** Where an entry stands. */
+/** An entry's term and its location in a segment file. */
 export interface EntryPlace {
   readonly term: number;
   readonly file: string;
@@ -14,19 +14,19 @@ export interface EntryPlace {
   readonly length: number;
 }
 
-/** Entries one behind the other, of one node's log, as that node had them last; a snapshot begins another. */
+/** A run of consecutive entries in one node's log, after any overwrites. A snapshot starts a new run. */
 interface Stretch {
-  /** What it begins behind. */
+  /** The position just before the first entry. */
   readonly base: { readonly index: number; readonly term: number };
   readonly entries: Map<number, EntryPlace>;
 }
 
 /**
- * Puts the whole log together that leads to entry `index` of the first of `logs`, from its first entry on. Each of `logs` is one node's:
- * the folders with the segments that it has and with those that it removed. Where a snapshot has left a gap another node's entries
- * follow: two logs that have an entry of one term at one index are equal up to it (log matching, thesis §3.5).
- * `workDir` gets links to the segments, on the same file system.
- * @throws {Error} an entry is nowhere.
+ * Reconstructs the complete log up to entry `index` of the first log. Where a snapshot left a gap, another node's
+ * entries fill it, because logs that agree on an entry's index and term are identical up to that entry (thesis §3.5).
+ * @param logs for each node, the directories of its current and its removed segments.
+ * @param workDir a directory on the same file system, which receives hard links to the segments.
+ * @throws {Error} if no log has a required entry.
  */
 export async function wholeLog(
   logs: readonly (readonly string[])[],
@@ -54,14 +54,14 @@ export async function wholeLog(
   return whole;
 }
 
-/** The last one first. */
+/** Returns one node's stretches, newest first. */
 async function stretchesOf(folders: readonly string[], workDir: string): Promise<Stretch[]> {
   mkdirSync(workDir, { recursive: true });
   const dir = mkdtempSync(join(workDir, "wal-"));
   const names = new Set<string>();
   for (const folder of folders) {
     for (const name of readdirSync(folder)) {
-      // A removed segment came back at a cut, or its number was given to another: then the one that is there counts.
+      // A cut may have restored a removed segment, or its number may have been reused. The current segment wins.
       if (!SEGMENT.test(name) || names.has(name)) continue;
       names.add(name);
       linkSync(join(folder, name), join(dir, name));
@@ -82,7 +82,7 @@ function add(stretches: Stretch[], { file, index, length, offset, term, type }: 
   if (current === undefined || index === null || term === null) return;
   const { base, entries } = current;
   if (ENTRY_TYPES.has(type)) {
-    // What follows in the log replaces what stood at its index, and behind it.
+    // A later record overwrites the entry at its index and truncates the entries after it.
     for (let at: number = index; entries.delete(at); at += 1);
     entries.set(index, { term, file, offset, length });
   } else if (type === "base" && index > base.index && entries.get(index)?.term !== term) {

@@ -6,7 +6,7 @@ import { OwnedGroups } from "./owned-groups.js";
 import { OwnedKeys } from "./owned-keys.js";
 import { Streams } from "./streams.js";
 
-/** The mixed load of one cluster's life. */
+/** Returns the workloads that run against each cluster. */
 export function allGenerators(): Generator[] {
   return [
     new OwnedKeys({ name: "new", writers: 48, keys: null, valueBytes: [8, 300], deletes: 0, reads: 0 }),

@@ -6,29 +6,29 @@ import type { Wire } from "./wire.js";
 
 const WRITERS = 6;
 const COUNTERS = 12;
-/** Answered writes whose answer the cluster still has to know: they are asked for again behind a cut. */
+/** The number of answered writes whose results the cluster must retain, because they are resent after a cut. */
 const KEPT = 200;
 const SESSION_TTL_MS = 3_600_000;
 const SHORT_TTL_MS = 300;
 
 interface Answer {
   readonly revision: number;
-  /** The version before it; null in an answer that was too large to be kept, and tells no more than the revision. */
+  /** The key's previous version. It is null if the result was too large to retain and has only the revision. */
   readonly behind: number | null;
 }
 
 interface Write {
   readonly counter: number;
-  /** As it came; null while there is none. */
+  /** The answer received, or null if there is none yet. */
   answer: Answer | null;
-  /** How often it is under way. */
+  /** The number of copies in flight. */
   underWay: number;
 }
 
 /**
- * A put adds one to its key's version, so a key counts how often its puts were carried out. Every one has a number in a session that
- * outlives the cuts, and goes out again and again: at once, after its answer, and behind a cut. Each must count once, and be answered
- * the same each time (F3).
+ * Checks exactly-once writes (F3), using a key's version to count how often its puts were applied. Each put is numbered
+ * within a session that outlives the cuts, and is resent concurrently, after its answer, and after a cut. It must be
+ * applied once and get the same answer every time.
  */
 export class ExactlyOnce implements Generator {
   readonly name = "once";
@@ -36,7 +36,7 @@ export class ExactlyOnce implements Generator {
   #session: number | null = null;
   #next = 1;
   #answeredBelow = 1;
-  /** Those that may still be asked for. */
+  /** The writes that may still be resent, by request number. */
   readonly #writes = new Map<number, Write>();
   readonly #puts = Array.from({ length: COUNTERS }, () => 0);
 
@@ -78,7 +78,7 @@ export class ExactlyOnce implements Generator {
       this.#puts[counter] = (this.#puts[counter] ?? 0) + 1;
       this.#writes.set(number, { counter, answer: null, underWay: 0 });
       const sent = [this.#send(wire, number, found)];
-      // Twice at the same time; also to a node that may not lead, or not any more.
+      // Sometimes send a concurrent duplicate, possibly to a node that is not the leader.
       if (random.chance(0.2)) sent.push(this.#send(wire, number, found));
       if (random.chance(0.1)) sent.push(this.#send(wire, number, found, random.pick(load.endpoints)));
       await Promise.all(sent);
@@ -115,7 +115,7 @@ export class ExactlyOnce implements Generator {
     if (first === null || first.behind === null) write.answer = answer;
   }
 
-  /** The cluster may forget what all answers are known of, but for the last of them. */
+  /** Lets the cluster discard the results of fully answered writes, except for the most recent `KEPT`. */
   #forget(): void {
     let below = Math.max(this.#answeredBelow, this.#next - KEPT);
     for (const [number, { answer, underWay }] of this.#writes) {
@@ -130,7 +130,7 @@ export class ExactlyOnce implements Generator {
   }
 }
 
-/** Sessions that expire, and some that are closed before: clock entries, and changes of the small state. */
+/** Opens sessions that expire or are closed early, which produces clock entries and session state changes. */
 async function shortSessions(load: Load, random: Random): Promise<void> {
   const wire = load.wire();
   while (!load.stopped) {
@@ -140,7 +140,7 @@ async function shortSessions(load: Load, random: Random): Promise<void> {
   }
 }
 
-/** Null: nobody knows whether there is one. */
+/** Returns the session id, or null if the outcome is unknown. */
 async function openSession(wire: Wire, ttlMs: number): Promise<number | null> {
   const reply = await wire.send(sessionOpenRequest(wire.nextId(), 0, ttlMs));
   return reply?.op === Op.sessionOpen ? reply.session : null;
@@ -157,7 +157,7 @@ function isUnknown(reply: Reply): boolean {
   );
 }
 
-/** Null: it is none. */
+/** Returns null if the reply is a rejection. */
 function answerOf(reply: Reply): Answer | null {
   if (reply.op === Op.put) return { revision: reply.revision, behind: reply.previous?.version ?? 0 };
   return reply.op === REPLY_ERROR && reply.code === "OUTCOME_UNKNOWN" && reply.revision !== null

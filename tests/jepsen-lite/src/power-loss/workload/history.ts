@@ -6,7 +6,7 @@ import type { Depth, Generator, Load, Reach } from "./generator.js";
 const KEYS = 5;
 const CHECKED = 100;
 
-/** What a key was made at a revision; null: deleted. */
+/** A key's value at a revision. A null value is a deletion. */
 interface Past {
   readonly key: string;
   readonly revision: number;
@@ -14,14 +14,14 @@ interface Past {
 }
 
 /**
- * Reads of the past, and the compaction that takes it away. What a key was at a revision stays readable until the floor is above that;
- * a floor that was acknowledged stays, and a read below it says COMPACTED (S8).
+ * Checks historical reads and compaction (S8). A revision stays readable until the compaction floor passes it. An
+ * acknowledged compaction is never undone, and a read below the floor fails with COMPACTED.
  */
 export class History implements Generator {
   readonly name = "past";
   acknowledged = 0;
   readonly #past: Past[] = [];
-  /** The highest floor that was acknowledged, and the highest that was asked for. */
+  /** The highest floor that was acknowledged. `#floorAsked` is the highest that was requested. */
   #floor = 0;
   #floorAsked = 0;
   #count = 0;
@@ -45,7 +45,7 @@ export class History implements Generator {
       ...Array.from({ length: Math.min(CHECKED, this.#past.length) }, () => random.pick(this.#past)),
     ];
     const wrong = await Promise.all(all.map((past) => this.#compare(client, past)));
-    // What is below the floor says nothing more; a few of them stay to be refused.
+    // Drop the records below the floor, except for a few that check that such reads are rejected.
     const below = this.#past.filter(({ revision }) => revision < this.#floor).length;
     this.#past.splice(0, Math.max(0, below - CHECKED));
     return wrong.filter((what) => what !== null);

@@ -21,45 +21,45 @@ const SHORT_TTL_MS = [40, 600] as const;
 const KEYS_MAX = 6;
 const ASKED_EVERY_MS = 5;
 const EXPIRED_MS_MAX = 60_000;
-/** Two processes round one clock. */
+/** The tolerance for two processes rounding the same clock differently. */
 const ROUNDING_MS = 2;
-/** Leases that outlive a round. */
+/** The maximum number of leases carried over to the next round. */
 const KEPT = 24;
 
 interface Holding {
   readonly id: number;
   readonly ttlMs: number;
-  /** All its keys begin so. */
+  /** The prefix of all the lease's keys. */
   readonly prefix: string;
-  /** `performance.now()` before which it must not have expired. */
+  /** The earliest `performance.now()` at which the lease may expire. */
   notBeforeMs: number;
-  /** It had time left when the power was cut, so the first entry of the next term renews it. */
+  /** Whether the lease had time left at the cut, in which case the next term's first entry renews it. */
   isAlive: boolean;
   readonly keys: Set<string>;
-  /** Keys of which nobody knows whether they are attached. */
+  /** The keys that may or may not be attached, because a put's outcome is unknown. */
   readonly unsure: Set<string>;
-  /** Nobody knows whether it was revoked. */
+  /** Whether a revocation was sent whose outcome is unknown. */
   revoking: boolean;
-  /** It was seen to be gone, or acknowledged to be. */
+  /** Whether the lease is known to have expired or been revoked. */
   gone: boolean;
 }
 
 /**
- * Leases and the keys that end with them. A key is there as long as its lease is, and its lease for as long as it was promised at
- * least: log time goes no faster than a clock, and the first entry of a term renews every lease in full (F5). Keys of a lease go together.
+ * Checks that a lease never expires early, and that its keys are deleted together with it. This relies on log time
+ * running no faster than real time, and on the first entry of a term renewing every lease in full (F5).
  */
 export class Leases implements Generator {
   readonly name = "leases";
   acknowledged = 0;
   readonly #holdings = new Map<number, Holding>();
-  /** Keys that were taken off their lease: they stay. */
+  /** The keys that were detached from their lease, and must therefore survive it. */
   readonly #detached = new Set<string>();
   #count = 0;
 
   async run(load: Load): Promise<void> {
     const wire = load.wire();
     await Promise.all(Array.from({ length: WRITERS }, () => this.#write(load, wire, load.random.fork())));
-    // All nodes are stopped now. What is alive is renewed by whoever leads next.
+    // All nodes are dead now. The next leader will renew every lease that has time left.
     const now = performance.now();
     for (const holding of this.#holdings.values()) holding.isAlive = holding.notBeforeMs > now;
   }
@@ -68,7 +68,7 @@ export class Leases implements Generator {
     const { client, startedMs } = reach;
     for (const holding of this.#holdings.values()) {
       if (!holding.isAlive) continue;
-      // What is over before the next power cut may have been renewed for the first time behind this one.
+      // A short lease may have been renewed at the first start attempt and have expired before the last.
       const renewedMs = isShort(holding) ? startedMs.first : startedMs.last;
       holding.notBeforeMs = Math.max(holding.notBeforeMs, renewedMs + holding.ttlMs);
     }
@@ -107,7 +107,7 @@ export class Leases implements Generator {
         else if (chance < 9) await this.#askTime(wire, holding, found);
         else await this.#checkKeys(load.client, holding, found).catch(ignoreStopped(load));
       }
-      // Nothing keeps it alive: it is seen to go, if the power lasts so long.
+      // Poll the lease without renewing it, to observe its expiry if that comes before the cut.
       if (isShort(holding) && random.chance(0.5))
         for (; !load.stopped && isUsable(holding); await pause(ASKED_EVERY_MS))
           await this.#askTime(wire, holding, found);
@@ -159,14 +159,14 @@ export class Leases implements Generator {
     else holding.notBeforeMs = sentMs + holding.ttlMs;
   }
 
-  /** What it is said to have left must not end before its time. */
+  /** Checks that the reported remaining time does not end too early. */
   async #askTime(wire: Wire, holding: Holding, found: (what: string) => void): Promise<void> {
     const reply = await wire.send(leaseTimeToLiveRequest(wire.nextId(), 0, holding.id, false));
     if (reply?.op === Op.leaseTimeToLive) this.#checkTime(reply.remainingMs, holding, found);
     else this.#ended(reply, holding, found);
   }
 
-  /** The answer that says how much is left has just come. */
+  /** Must be called as soon as the reply with `remainingMs` has arrived. */
   #checkTime(remainingMs: number, holding: Holding, found: (what: string) => void): void {
     const earlyMs = holding.notBeforeMs - (performance.now() + remainingMs);
     if (earlyMs > ROUNDING_MS)
@@ -180,7 +180,7 @@ export class Leases implements Generator {
   async #detach(wire: Wire, holding: Holding, random: Random): Promise<void> {
     if (holding.keys.size === 0) return;
     const key = random.pick([...holding.keys]);
-    // From here on its own put decides, whatever becomes of the lease.
+    // From here on, the key's fate depends on this put rather than on the lease.
     holding.keys.delete(key);
     const reply = await wire.send(putRequest(wire.nextId(), 0, Buffer.from(key), Buffer.from(key)));
     if (reply?.op === Op.put) {
@@ -207,7 +207,7 @@ export class Leases implements Generator {
       found(`lease ${holding.id} went with ${reply.deleted} keys, it had ${keys.size}`);
   }
 
-  /** Whether the cluster says that there is no such lease; and whether it may say so. */
+  /** Returns whether the reply says that the lease is gone, and reports a problem if that is too early. */
   #ended(reply: Reply | null, holding: Holding, found: (what: string) => void): boolean {
     if (!isNotFound(reply)) return false;
     this.#sawGone(holding, found);
@@ -222,7 +222,7 @@ export class Leases implements Generator {
       found(`lease ${holding.id} of ${holding.ttlMs} ms is gone ${earlyMs.toFixed(1)} ms too early (F5)`);
   }
 
-  /** What is there of its keys: all that were attached, or none, and then not before its time. */
+  /** Checks that either all or none of the lease's keys exist, and that they were not deleted early. */
   async #checkKeys(client: Client, holding: Holding, found: (what: string) => void): Promise<void> {
     const { id, keys, prefix, unsure } = holding;
     const { entries } = await client.getRange({ prefix });
@@ -243,7 +243,7 @@ export class Leases implements Generator {
     holding.gone = true;
   }
 
-  /** A short one is gone when its time has passed, and its keys with it. */
+  /** Waits for a short lease to expire. */
   async #expired(wire: Wire, holding: Holding, found: (what: string) => void): Promise<void> {
     const { id } = holding;
     await until(
@@ -275,7 +275,7 @@ export class Leases implements Generator {
       return;
     }
     this.#checkTime(reply.remainingMs, holding, found);
-    // What was open is settled: the range shows it, and the lease must know the same.
+    // Resolve the uncertain keys from a range read. The lease must then list the same keys.
     const { entries } = await client.getRange({ prefix });
     for (const { key, lease } of entries) {
       if (!unsure.has(key)) continue;

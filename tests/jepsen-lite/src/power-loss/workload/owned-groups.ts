@@ -5,35 +5,35 @@ import { outcomeOf } from "./generator.js";
 import type { Depth, Generator, Load, Reach } from "./generator.js";
 
 const WRITERS = 12;
-/** Of each writer. */
+/** The number of key groups per writer. */
 const GROUPS = 4;
-/** A group's keys, far apart in the key space. */
+/** The prefixes that spread a group's keys across the key space. */
 const PLACES = ["a", "m", "z"] as const;
 const KEYS_AT_A_PLACE = 4;
 const GROUPS_CHECKED_AT_ONCE = 16;
 
-/** What a key was made; revisions are null where the answer that told them is missing. */
+/** A key's expected state. A revision is null if the response that contained it was lost. */
 interface Entry {
   readonly value: string;
   readonly version: number;
   readonly createRevision: number | null;
   readonly modRevision: number | null;
 }
-/** What is there of a group's keys. */
+/** The existing keys of a group. */
 type Contents = ReadonlyMap<string, Entry>;
 
 interface Group {
   readonly id: string;
   contents: Contents;
-  /** What a write whose answer is unknown may have made of it: all of that, or nothing. */
+  /** The group's contents if a write with an unknown outcome was applied. */
   unsettled: Contents | null;
 }
 
-/** A change of several keys at once, and what its answer must say. */
+/** An atomic change of several keys, with its expected response. */
 interface Change {
   readonly send: (client: Client) => Promise<{ readonly revision: number } & Told>;
   readonly told: Told;
-  /** By key, as they will be; null: deleted. */
+  /** The new value of each key, or null for a deletion. */
   readonly changes: ReadonlyMap<string, string | null>;
 }
 interface Told {
@@ -42,8 +42,8 @@ interface Told {
 }
 
 /**
- * Transactions and deletes of ranges, over several keys that belong to one writer, who awaits every answer. A group of keys shows what
- * the last acknowledged change made of it; or, once an answer is unknown, all of what that would have made of it, or nothing.
+ * Checks transactions and range deletes on groups of keys that each have one sequential writer. A group must reflect
+ * its last acknowledged change. A change with an unknown outcome must have been applied entirely or not at all.
  */
 export class OwnedGroups implements Generator {
   readonly name = "txn";
@@ -116,7 +116,7 @@ export class OwnedGroups implements Generator {
 
   async #settle(client: Client, group: Group): Promise<string | null> {
     const { contents, id, unsettled } = group;
-    // A transaction, since it reads all places at one revision.
+    // A transaction reads all of the group's keys at one revision.
     const shown = entriesOf(
       (
         await client
@@ -162,7 +162,7 @@ export class OwnedGroups implements Generator {
     return transaction((t) => t.if(...yes).then(get(keyAt(group.id, "a", 0)), inner), true, changes);
   }
 
-  /** Some keys of a group, with what they are to be. */
+  /** Picks random keys of the group and new values for them. */
   #draw({ id }: Group, random: Random): Map<string, string | null> {
     const changes = new Map<string, string | null>();
     this.#count += 1;
@@ -197,7 +197,7 @@ export class OwnedGroups implements Generator {
     };
   }
 
-  /** All keys of one place go, and others are put, at one revision. */
+  /** Returns a transaction that deletes one prefix of the group and changes other keys. */
   #withRange(group: Group, random: Random): Change {
     const place = random.pick(PLACES);
     const prefix = `${place}/txn/${group.id}/`;
@@ -228,7 +228,7 @@ function operations(changes: ReadonlyMap<string, string | null>): Operation[] {
   return [...changes].map(([key, value]) => (value === null ? del(key) : put(key, value)));
 }
 
-/** Compares of which all hold; or one that does not. */
+/** Returns a random comparison that is true if `hold` is set, and false otherwise. */
 function conditions({ contents, id }: Group, random: Random, hold: boolean) {
   const key = keyAt(id, random.pick(PLACES), random.below(KEYS_AT_A_PLACE));
   const entry = contents.get(key);
@@ -244,7 +244,7 @@ function conditions({ contents, id }: Group, random: Random, hold: boolean) {
   if (kind === 3 && entry.createRevision !== null)
     return [hold ? createRevision.lessThan(entry.createRevision + 1) : createRevision.equals(0)];
   if (kind === 4) return [hold ? lease.equals(0) : lease.greaterThan(0)];
-  // Every key of the place: each was put at least once, and this one not so often.
+  // Compare a whole prefix. Every key's version exceeds 0, but this key's version cannot exceed itself.
   const all = compare({ prefix: key.slice(0, -1) }).version;
   return [hold ? all.greaterThan(0) : all.greaterThan(entry.version)];
 }
@@ -285,7 +285,7 @@ function after(
   return next;
 }
 
-/** Null: it shows what was expected. One revision made all that is new. */
+/** Describes the first difference, or returns null. Keys written by one change must share a revision. */
 function difference(expected: Contents, shown: ReadonlyMap<string, Entry>): string | null {
   const made = new Set<number | null>();
   for (const key of new Set([...expected.keys(), ...shown.keys()])) {

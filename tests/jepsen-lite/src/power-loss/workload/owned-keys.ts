@@ -4,32 +4,32 @@ import type { Depth, Generator, Load, Reach } from "./generator.js";
 
 export interface OwnedKeysOptions {
   readonly name: string;
-  /** Writers at a time, each with keys of its own. */
+  /** The number of concurrent writers, each with its own keys. */
   readonly writers: number;
-  /** Keys of each writer; null: a new one for every put. */
+  /** The number of keys per writer, or null to use a new key for every put. */
   readonly keys: number | null;
   readonly valueBytes: readonly [from: number, to: number];
   readonly deletes: number;
   readonly reads: number;
 }
 
-/** Null: the key is not there. */
+/** Null means that the key does not exist. */
 type Value = string | null;
 
 const CHECKS_AT_ONCE = 256;
 const OLD_KEYS_CHECKED = 300;
 
 /**
- * Puts, deletes and reads of keys that have one writer each, who awaits every answer. So a key must show what its writer was told
- * last; or, once the answer to a write is unknown, what that would have made of it. Such a key is left alone until it is settled: the
- * write may still be on its way.
+ * Checks puts, deletes and reads of keys that each have one sequential writer. A key must hold its last acknowledged
+ * value, or the value of a later write whose outcome is unknown. Such a write may still be in flight, so its key is not
+ * used again until the next check.
  */
 export class OwnedKeys implements Generator {
   readonly name: string;
   acknowledged = 0;
   readonly #options: OwnedKeysOptions;
   readonly #values = new Map<string, Value>();
-  /** What a write whose answer is unknown may have made of the key. */
+  /** The value that each key has if its write with an unknown outcome was applied. */
   readonly #unsettled = new Map<string, Value>();
   readonly #recent = new Set<string>();
   #count = 0;
@@ -93,7 +93,7 @@ export class OwnedKeys implements Generator {
       load.found(`${this.name}: ${key} is ${shown(value)} although it was made ${shown(expected)}`);
   }
 
-  /** Null when the answers for all keys of this writer are unknown. */
+  /** Returns null if all of this writer's keys have a write with an unknown outcome. */
   #pickKey(writer: number, random: Random): string | null {
     const { keys, name } = this.#options;
     if (keys === null) return `${name}/${this.#count}`;
@@ -105,7 +105,7 @@ export class OwnedKeys implements Generator {
     return null;
   }
 
-  /** No two are equal, whatever their length. */
+  /** Returns a unique value of random length. */
   #newValue(random: Random): string {
     this.#count += 1;
     const [from, to] = this.#options.valueBytes;

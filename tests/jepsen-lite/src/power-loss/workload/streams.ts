@@ -7,29 +7,29 @@ import type { Depth, Generator, Load, Reach } from "./generator.js";
 const STREAMS = 4;
 const BATCH_MAX = 12;
 const UNDER_WAY = 3;
-/** A trim leaves up to so many records, and a look at what is recent reads as many. */
+/** A trim keeps at most this many records, and a "recent" check reads this many. */
 const RECENT = 400;
 const BODY_BYTES_MAX = 300;
 
-/** What is known of a stream: the bounds of its first and its next number. */
+/** A stream, with the known bounds of its first and next sequence numbers. */
 interface Owned {
   readonly name: string;
-  /** Each append goes in a transaction that also counts its records in a key. Otherwise a pipelined writer appends. */
+  /** If true, each append is a transaction that also increments a counter. Otherwise a pipelined writer is used. */
   readonly isCounted: boolean;
   readonly first: Bounds;
   readonly next: Bounds;
 }
 
 interface Bounds {
-  /** What was acknowledged or seen. */
+  /** The highest value that was acknowledged or read. */
   promised: number;
-  /** What was asked for, whatever became of it. */
+  /** The highest value that was requested, regardless of the outcome. */
   asked: number;
 }
 
 /**
- * Streams with one writer each. A record's body follows from its number, so any record can be checked, and an append that comes
- * late does no harm. What was acknowledged stays, what was trimmed stays gone, and a count in a key agrees with its stream.
+ * Checks that acknowledged records survive, trimmed records stay gone, and each counter matches its stream. A record's
+ * body is derived from its sequence number, so any record can be verified and a delayed append is harmless.
  */
 export class Streams implements Generator {
   readonly name = "streams";
@@ -55,7 +55,7 @@ export class Streams implements Generator {
     const stream = load.client.stream(name);
     while (await load.goesOn()) {
       const failure = await this.#appendSome(load.client, owned, random);
-      // An append of unknown outcome was carried out after all.
+      // An earlier append with an unknown outcome was applied after all.
       if (failure?.code === "APPEND_CONDITION") next.promised = Math.max(next.promised, failure.nextSeq ?? 0);
       if (failure?.code === "APPEND_CONDITION" && (failure.nextSeq ?? 0) < next.promised)
         load.found(
@@ -106,7 +106,7 @@ async function wrongIn(
   const wrong: string[] = [];
   const stream = client.stream(name);
   const counted = async (): Promise<number> => Number((await client.get(`${name}/count`))?.text() ?? 0);
-  // An append of unknown outcome may still be carried out between these reads.
+  // An append with an unknown outcome may still be applied between these reads.
   const [before, info, after] = [await counted(), await stream.info(), await counted()];
   const now = { first: info?.first ?? 0, next: info?.next ?? 0 };
   if (isCounted && (now.next < before || now.next > after))

@@ -12,15 +12,14 @@ import type { ErrorReply, Reply, SessionPlace, WireRequest } from "@raftkv/proto
 import { WebSocket } from "ws";
 
 const RETRY_MS = 10;
-/** With these nothing was done. A node that finds no majority in time refuses a read with TIMEOUT. */
+/** These errors mean that the request had no effect. A read fails with TIMEOUT if no quorum responds in time. */
 const FOR_ANOTHER: ReadonlySet<string> = new Set(["NOT_LEADER", "UNAVAILABLE", "OVERLOADED", "TIMEOUT"]);
-/** A node that is still there but answers nothing. */
+/** A connection is closed if its node does not reply within this time. */
 const SILENCE_MS_MAX = 60_000;
 
-/** One connection to one node. */
 class WireConnection {
   readonly #socket: WebSocket;
-  /** By request number; the same number may be under way twice. */
+  /** The callbacks by request number. The same number may be in flight more than once. */
   readonly #waiting = new Map<number, ((reply: Reply | null) => void)[]>();
   #closed = false;
 
@@ -38,7 +37,7 @@ class WireConnection {
     });
   }
 
-  /** Null when the node does not take it. */
+  /** Resolves with null if the node is unreachable or rejects the hello. */
   static open(endpoint: string): Promise<WireConnection | null> {
     const socket = new WebSocket(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
     return new Promise((resolve) => {
@@ -59,7 +58,7 @@ class WireConnection {
     return this.#closed;
   }
 
-  /** Null: the connection ended before an answer came. */
+  /** Resolves with null if the connection closes before the reply arrives. */
   send(request: WireRequest, session: SessionPlace | null): Promise<Reply | null> {
     if (this.#closed) return Promise.resolve(null);
     return new Promise((resolve) => {
@@ -79,10 +78,7 @@ class WireConnection {
   }
 }
 
-/**
- * The client protocol by hand. What was sent is not sent again unless a node said that nothing was done: so a test decides
- * which number goes out twice.
- */
+/** A minimal client. It resends a request only if the request had no effect, so the test controls all duplicates. */
 export class Wire {
   readonly #endpoints: readonly string[];
   readonly #connections = new Map<string, Promise<WireConnection | null>>();
@@ -95,13 +91,13 @@ export class Wire {
     this.#endpoints = endpoints;
   }
 
-  /** A number for a request that is in no session. */
+  /** Returns a request number for use outside a session. */
   nextId(): number {
     this.#lastId += 1;
     return this.#lastId;
   }
 
-  /** Sends to whoever leads. Null: there was no answer, and nobody knows whether it was carried out. */
+  /** Sends to the current leader. Resolves with null if there was no reply, so the outcome is unknown. */
   async send(request: WireRequest, session: SessionPlace | null = null): Promise<Reply | null> {
     while (!this.#closed) {
       const endpoint = this.#leader ?? this.#next();
@@ -117,7 +113,7 @@ export class Wire {
     return null;
   }
 
-  /** Sends to one node, whatever it is. Null: no answer. */
+  /** Sends to one node, whether or not it leads. Resolves with null if there was no reply. */
   async sendTo(endpoint: string, request: WireRequest, session: SessionPlace | null): Promise<Reply | null> {
     const connection = await this.#connectionTo(endpoint);
     return connection === null ? null : connection.send(request, session);
@@ -145,7 +141,7 @@ export class Wire {
   }
 }
 
-/** Nothing was done, and the same may succeed elsewhere or later. */
+/** Returns whether the request had no effect and may succeed later or at another node. */
 function isForAnother(reply: Reply): reply is ErrorReply {
   return reply.op === REPLY_ERROR && FOR_ANOTHER.has(reply.code);
 }

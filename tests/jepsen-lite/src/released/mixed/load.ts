@@ -9,14 +9,13 @@ import type { Build } from "../build.js";
 
 const DAY_SECONDS = 24 * 3600;
 const AGE_MS = 2_000;
-/** These take turns with the writers of puts, and there are many of them. */
+/** These workloads pause longer than the put writers, because there are many of them. */
 const PAUSE_FACTOR = 4;
 
-/** One kind of requests. */
 export interface Workload {
-  /** Makes the next few requests. It resolves with false if they may fail, and have. */
+  /** Sends the next few requests. Resolves with false if they failed in a permitted way. */
   step(at: number): Promise<boolean>;
-  /** Checks what `steps` acknowledged steps have left. */
+  /** Checks the data left by `steps` successful steps. */
   expectKept(steps: number): Promise<void>;
 }
 
@@ -55,7 +54,7 @@ export class Load {
 
 const numbersBelow = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-/** Keys for a second must go, and keys for a day must stay and keep their time (F9). */
+/** Checks that keys with a one-second TTL expire, and that keys with a one-day TTL keep their expiry time (F9). */
 export function expiringKeys(client: Client, prefix: string): Workload {
   return {
     async step(at) {
@@ -77,7 +76,7 @@ export function expiringKeys(client: Client, prefix: string): Workload {
   };
 }
 
-/** Each record goes to a stream that keeps it for a day, and to one that must trim it after its age and no sooner (F7). */
+/** Appends to one stream that keeps records for a day, and to one that must trim them on time but not early (F7). */
 export async function streams(client: Client, prefix: string): Promise<Workload> {
   const [kept, aged] = [client.stream(`${prefix}kept`), client.stream(`${prefix}aged`)];
   await kept.create({ keepMs: DAY_SECONDS * 1_000 });
@@ -103,7 +102,7 @@ export async function streams(client: Client, prefix: string): Promise<Workload>
   };
 }
 
-/** One lease lives on its renewals throughout. Of the others, every second one is revoked (F5). */
+/** Keeps one lease alive throughout. Each step grants another lease, and every second one is revoked (F5). */
 export async function leases(client: Client, prefix: string): Promise<Workload> {
   const held = await client.lease({ ttlSeconds: 30 });
   await client.put(`${prefix}held`, "", { lease: held });
@@ -123,7 +122,7 @@ export async function leases(client: Client, prefix: string): Promise<Workload> 
   };
 }
 
-/** Each step adds a user, and logs in as that one and as an early one, whose password another build may have hashed (A5). */
+/** Each step adds a user and logs in. It also logs in as an early user, whom another build may have stored (A5). */
 export function logins(root: Client, prefix: string, connect: (login: object) => Promise<Client>): Workload {
   const logIn = async (at: number): Promise<void> => {
     const client = await connect({ user: `${prefix}${at}`, password: `password ${at}` });
@@ -145,7 +144,7 @@ export function logins(root: Client, prefix: string, connect: (login: object) =>
   };
 }
 
-/** Puts go through each member in turn, which passes them to a leader of either build and then shows them (C10). */
+/** Puts through each member in turn and reads the key back there, whichever build the leader runs (C10). */
 export function etcdPuts(cluster: NodeProcesses, root: Client): Workload {
   const revisions: number[] = [];
   const mayHappen: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded, STATUS.canceled];
@@ -159,7 +158,7 @@ export function etcdPuts(cluster: NodeProcesses, root: Client): Workload {
         const key = Buffer.from(`etcd/${at}`);
         const { header } = await member.call(KV.Put, { key }, as);
         const { kvs } = await member.call(KV.Range, { key }, as);
-        // A put of an earlier try, whose outcome was unknown, may still come.
+        // An earlier attempt with an unknown outcome may still be applied, so the revision can be higher.
         expect(kvs[0]?.mod_revision).to.be.at.least(header?.revision ?? Infinity);
         revisions[at] = header?.revision ?? Infinity;
         return true;

@@ -10,7 +10,7 @@ import { Load, connectWith } from "./load.js";
 import type { Workload } from "./load.js";
 import { PAUSE_MS, Writer } from "./writer.js";
 
-/** The log is cut early, so that a member that is away for a moment needs a snapshot; replicas are compared all the time. */
+/** The log is compacted early, so that a briefly absent member needs a snapshot. Hash checks run constantly. */
 const SETTINGS = {
   walSegmentBytes: "16KiB",
   checkpointEntries: 100,
@@ -19,13 +19,13 @@ const SETTINGS = {
   hashCheckPercent: 100,
 };
 
-/** Three nodes of any builds under load. Every build gets the same settings, as from a unit file that nobody touches. */
+/** Three nodes of mixed builds under load. All builds get the same settings, as they would in a real upgrade. */
 export class MixedCluster {
   readonly nodes: NodeProcesses;
   readonly #clients: Client[] = [];
   readonly #writers: Writer[] = [];
   readonly #loads: Load[] = [];
-  /** The nodes that must run: one that ends by itself fails the test. */
+  /** The nodes that should be running. The test fails if one of them exits. */
   readonly #up = new Set<string>();
 
   private constructor(nodes: NodeProcesses) {
@@ -44,14 +44,14 @@ export class MixedCluster {
     await this.nodes.close();
   }
 
-  /** Gives root's client of a build. */
+  /** Returns a client from `build`, logged in as root if the build supports users. */
   async connect(build: Build): Promise<Client> {
     const client = await connectWith(build, this.nodes, build.hasStreams ? ROOT_LOGIN : {});
     this.#clients.push(client);
     return client;
   }
 
-  /** Begins to put keys and to watch them. */
+  /** Starts putting and watching keys under `prefix`. */
   write(client: Client, prefix: string): void {
     this.#writers.push(new Writer(client, prefix));
   }
@@ -88,7 +88,7 @@ export class MixedCluster {
     });
   }
 
-  /** Starts a node when no log reaches back to it any more. */
+  /** Waits until the other nodes have compacted away the entries that `name` needs, then starts it. */
   async returnBySnapshot(name: string, build: Build): Promise<void> {
     const { nodes } = this;
     const lastIndex = await this.#highest("lastIndex");
@@ -104,14 +104,14 @@ export class MixedCluster {
     });
   }
 
-  /** Waits until every running node has this format of the log in force, or a later one. */
+  /** Waits until every running node uses this log format or a later one. */
   async reachFormat(format: number): Promise<void> {
     await this.#reach(`log format ${format} is in force`, async () =>
       (await this.nodes.statuses()).every(({ logFormat }) => (logFormat ?? 0) >= format),
     );
   }
 
-  /** Every client gets further, and then all running nodes have the same keys and this format of the log. */
+  /** Checks that every client makes progress, and that all running nodes have the same keys and this log format. */
   async expectServing(format: number): Promise<void> {
     const progress = (): number[] => [
       ...this.#writers.map(({ puts }) => puts / 10),
@@ -131,7 +131,7 @@ export class MixedCluster {
     for (const { logFormat, name } of all) expect(logFormat, `the log format of ${name}`).to.equal(format);
   }
 
-  /** The leader has its replicas hash themselves, and each finds its own hash to be that of a majority. */
+  /** Waits until every node has completed another periodic hash check. */
   async expectCompared(): Promise<void> {
     const from = await this.#highest("lastIndex");
     await this.#reach("the replicas are compared", async () =>
@@ -139,7 +139,7 @@ export class MixedCluster {
     );
   }
 
-  /** Ends the load. All that was acknowledged is there, and the replicas are equal in all of their state. */
+  /** Stops the load, then checks that all acknowledged writes exist and that the replicas are identical. */
   async expectKept(): Promise<void> {
     const all = [...this.#writers, ...this.#loads];
     await Promise.all(all.map((one) => one.stop()));
@@ -150,7 +150,7 @@ export class MixedCluster {
     await this.expectSameState();
   }
 
-  /** Members of different versions do not compare themselves, so this catches them all at one index, while the load is light. */
+  /** Compares the replicas at one index. Nodes of different versions do not run hash checks against each other. */
   async expectSameState(): Promise<void> {
     let hashes: (string | null)[] = [];
     this.#pace(PAUSE_MS.whileStarting);
@@ -178,7 +178,7 @@ export class MixedCluster {
     return Math.max(...(await this.nodes.statuses()).map((status) => status[field]));
   }
 
-  /** Waits for a condition, but gives up at once when a client or a node has failed. */
+  /** Waits for a condition, but fails immediately if a client or a node has failed. */
   async #reach(what: string, holds: () => Promise<boolean>): Promise<void> {
     const look = async (): Promise<{ failure: unknown } | null> => {
       const ofNodes = (await this.nodes.statuses()).map(

@@ -83,7 +83,7 @@ async function useCluster(client: Client): Promise<void> {
   expect(await codeOf(client.changeCatalog(version, routes))).to.equal("CATALOG_VERSION_CONFLICT");
 }
 
-/** Uses the command of `build`: over the client protocol, and over HTTP. */
+/** Exercises the `raftkv` command of `build`, including the subcommands that use HTTP. */
 export async function useCommand(build: Build, endpoint: string): Promise<void> {
   const run = async (line: string, { input = "", exit = 0, file = "" } = {}): Promise<string> => {
     const args = [...line.split(" "), ...(file === "" ? [] : [file]), `--timeout=${TIMEOUT_MS}ms`];

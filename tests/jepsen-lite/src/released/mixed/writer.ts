@@ -2,22 +2,21 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";
 
-/** The writers go on while a node starts, but leave the processors to it. */
+/** The writers slow down while a node starts, to leave processor time for it. */
 export const PAUSE_MS = { usual: 25, whileStarting: 400 };
 
-/** A client of one build that writes ever new keys, one after the other, and watches them come. */
+/** A client that puts new keys sequentially and watches them. */
 export class Writer {
   readonly client: Client;
   readonly #prefix: string;
-  /** The revision of each acknowledged put; the key is its place here. */
+  /** The revision of each acknowledged put, indexed by the key's number. */
   readonly #acknowledged: number[] = [];
   readonly #watched: number[] = [];
   readonly #stopWatching = new AbortController();
   readonly #writing: Promise<void>;
   #stopped = false;
-  /** Why a put or the watch has failed; null while none has. */
+  /** The first error from a put or the watch, or null. */
   failure: unknown = null;
-  /** It waits so long between two puts. */
   pauseMs = PAUSE_MS.usual;
 
   constructor(client: Client, prefix: string) {
@@ -38,13 +37,13 @@ export class Writer {
     return this.#watched.length >= this.#acknowledged.length;
   }
 
-  /** Resolves when the last put has its answer. */
+  /** Resolves when the last put has been answered. */
   stop(): Promise<void> {
     this.#stopped = true;
     return this.#writing;
   }
 
-  /** Every put is there, was carried out once and at the revision that was acknowledged, and was seen once. */
+  /** Checks that every put was applied once at its acknowledged revision, and that the watch saw it once. */
   async expectKept(): Promise<void> {
     const { entries } = await this.client.getRange({ prefix: this.#prefix });
     const wanted = this.#acknowledged.map(

@@ -4,7 +4,7 @@ import { statusOf } from "../asking.js";
 const ANSWER_MS_MAX = 60_000;
 const EVERYTHING = { prefix: new Uint8Array() };
 
-/** What clients can see of a cluster, in a form that JSON keeps. Bytes are hex digits. */
+/** A cluster's contents as clients see them, in a JSON-safe form. Bytes are hex-encoded. */
 export interface Contents {
   readonly revision: number;
   /** The oldest revision that can be read. */
@@ -12,9 +12,9 @@ export interface Contents {
   readonly logFormat: number | null;
   /** Key, value, create revision, modify revision, version and lease of every key. */
   readonly keys: readonly string[];
-  /** The node's hash of all keys, at some revisions from the floor to the newest. */
+  /** The node's hash of all keys, at several revisions from the floor to the latest. */
   readonly hashes: Readonly<Record<string, string | null>>;
-  /** Every change behind the floor, as a watch tells it. */
+  /** Every change after the floor, as reported by a watch. */
   readonly changes: readonly string[];
   readonly leases: readonly string[];
   readonly catalog: readonly string[];
@@ -26,7 +26,7 @@ function lineOf(kv: KeyValue<Uint8Array>): string {
   return `${hex(kv.key)} ${hex(kv.value)} ${kv.createRevision} ${kv.modRevision} ${kv.version} ${kv.lease}`;
 }
 
-/** Reads all of it. Nobody may write meanwhile, and the newest revision must have changed a key. */
+/** Reads the whole contents. There must be no concurrent writer, and the latest revision must have changed a key. */
 export async function readContents(client: Client, endpoint: string): Promise<Contents> {
   const { revision, entries } = await client.getRange(EVERYTHING);
   const floor = await floorOf(client, revision);
@@ -48,7 +48,7 @@ export async function readContents(client: Client, endpoint: string): Promise<Co
   return { revision, floor, logFormat, keys: entries.map(lineOf), hashes, changes, leases, catalog };
 }
 
-/** The floor is found by halving, as the revision below which reads are refused. */
+/** Finds the oldest readable revision by binary search. */
 async function floorOf(client: Client, revision: number): Promise<number> {
   let [low, high] = [1, revision];
   while (low < high) {

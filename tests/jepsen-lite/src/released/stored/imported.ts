@@ -3,14 +3,14 @@ import type { Build } from "../build.js";
 import { readStreams } from "./streams-and-users.js";
 import type { StreamsAndUsers } from "./streams-and-users.js";
 
-/** An empty cluster holds this once it has imported an export. Revisions and the ids of leases and streams are its own. */
+/** An empty cluster's contents after an import. Revisions and ids are omitted, as the cluster assigns new ones. */
 export interface Imported {
-  /** Key and value in hex digits, and whether there is a lease. The batches of streams are left out. */
+  /** Each hex-encoded key and value, and whether it has a lease. Keys that store stream batches are omitted. */
   readonly keys: readonly string[];
   readonly more: Pick<StreamsAndUsers, "streams" | "expiring"> | null;
 }
 
-/** Has `build` import a file into a new node, and calls `use` with what that holds then. */
+/** Imports a file into a new node of `build`, and calls `use` with the resulting contents. */
 export async function withImported<T>(
   build: Build,
   file: string,

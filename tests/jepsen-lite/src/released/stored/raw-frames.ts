@@ -3,14 +3,14 @@ import { WebSocket } from "ws";
 
 const ANSWER_MS_MAX = 60_000;
 
-/** Sends frames to a node's client address as they are, each when the one before has its answer. Returns the answers. */
+/** Sends raw frames to a node's client address, waiting for a response to each. Returns the responses. */
 export async function exchange(
   { endpoint, path }: { readonly endpoint: string; readonly path: string },
   frames: readonly Uint8Array[],
 ): Promise<Buffer[]> {
   const signal = AbortSignal.timeout(ANSWER_MS_MAX);
   const socket = new WebSocket(`ws://${endpoint}${path}`, { perMessageDeflate: false });
-  // `once` rejects with the errors that matter; cutting the connection may bring one more.
+  // `once` rejects on the errors that matter. This handler absorbs any later error caused by `terminate`.
   socket.on("error", () => undefined);
   try {
     await once(socket, "open", { signal });

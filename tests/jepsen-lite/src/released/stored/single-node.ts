@@ -3,10 +3,10 @@ import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { Build } from "../build.js";
 import { NODE_FLAGS } from "./carried.js";
 
-/** What is stored must not depend on the variables of whoever runs the test. */
+/** Clears the environment, so that the stored data does not depend on the caller's variables. */
 const NO_VARIABLES = Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined]));
 
-/** Prepares the one node whose directory is carried, as `folder/n1`. Nothing runs yet. */
+/** Prepares the fixture's single node in `folder/n1`, without starting it. */
 export function prepareSingleNode(
   folder: string,
   { init }: { readonly init: boolean },
@@ -14,7 +14,7 @@ export function prepareSingleNode(
   return planCluster({ ...AS_DEPLOYED, nodes: 1, dir: folder, init, flags: NODE_FLAGS, env: NO_VARIABLES });
 }
 
-/** Starts it with this build unless it runs, and returns its endpoint when it serves. @throws it ended instead. */
+/** Starts the node with `build` unless it is running, and returns its endpoint once it is ready. */
 export async function serving(nodes: NodeProcesses, build: Build): Promise<string> {
   if (!nodes.running("n1")) nodes.spawn("n1", build.executable);
   await nodes.ready("n1");

@@ -1,13 +1,13 @@
-// This file writes and reads what came with log format 6: streams, consumers, keys that expire, users and etcd's leases.
+// This file writes and reads the features of log format 6: streams, consumers, expiring keys, users and etcd leases.
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { ROOT_LOGIN, codeOf } from "../asking.js";
 import type { Build } from "../build.js";
 
-/** This is the longest time to live. A stream keeps its records longer still, since the calendar goes on while they are carried. */
+/** The maximum TTL. The stream's retention is longer still, because the fixture keeps ageing in real time. */
 const DECADE_SECONDS = 10 * 365 * 24 * 3600;
 const BATCH_RECORDS = 5;
-/** No number holds this id of etcd's, so the store keeps a handle for it. */
+/** This etcd lease id is too large for a JavaScript number, so the store maps it to a handle. */
 const LEASE_ID = "7587869753189430273";
 const ANN = { user: "ann", password: "ann's first" } as const;
 const ANNS_SECOND = "ann's second";
@@ -16,19 +16,19 @@ export const ORDERS = "shop/orders";
 export const POSITION = "shop/position";
 
 export interface Stream {
-  /** A later build may tell more than these fields. */
+  /** A later build may report additional fields. */
   readonly info: Readonly<Record<string, unknown>>;
   readonly records: readonly string[];
 }
 
-/** Clients can see this beside keys and leases. The form survives JSON. */
+/** The data that clients can see in addition to keys and leases, in a JSON-safe form. */
 export interface StreamsAndUsers {
   readonly streams: readonly Stream[];
-  /** The time that is left, in milliseconds, by the key. */
+  /** Each expiring key's remaining time in milliseconds. */
   readonly expiring: Readonly<Record<string, number>>;
   readonly users: readonly string[];
   readonly roles: readonly string[];
-  /** The id that etcd's API shows for the lease of a key. */
+  /** The lease id that etcd's API reports for the key `etcd/leased`. */
   readonly etcdLease: string | null;
 }
 
@@ -80,12 +80,12 @@ async function writeRound(client: Client, round: number): Promise<void> {
   await client.put(`expiring/${round}`, "for long", { ttlSeconds: DECADE_SECONDS - round });
   await client.increment("expiring/calls", { ttlSeconds: DECADE_SECONDS });
   await orders.trim(BATCH_RECORDS * (round + 1));
-  // The leader deletes the batch a moment later, which makes a revision.
+  // The leader deletes the trimmed batch asynchronously, which creates another revision.
   const chunks = { prefix: `${ORDERS}\0` };
   await until("the trimmed batch is deleted", async () => (await client.count(chunks)) === 3 * (round + 1));
 }
 
-/** Reads all of it, while authentication is off. */
+/** Authentication must be off. */
 export async function readStreamsAndUsers(client: Client, endpoint: string): Promise<StreamsAndUsers> {
   const hex = (bytes: unknown): string => Buffer.from((bytes ?? "") as Uint8Array).toString("hex");
   const users = (await client.auth.users()).map(({ name, roles }) => `${name}: ${roles.join()}`);
@@ -99,7 +99,7 @@ export async function readStreamsAndUsers(client: Client, endpoint: string): Pro
   return { ...(await readStreams(client)), users, roles, etcdLease: found.kvs?.[0]?.lease ?? null };
 }
 
-/** Reads the part of it that an export has too. */
+/** Reads the data that an export also contains. */
 export async function readStreams(client: Client): Promise<Pick<StreamsAndUsers, "streams" | "expiring">> {
   const streams: Stream[] = [];
   for await (const info of client.streams({ prefix: "" })) {
@@ -114,7 +114,7 @@ export async function readStreams(client: Client): Promise<Pick<StreamsAndUsers,
   return { streams, expiring };
 }
 
-/** Gives the code, or "no error", with which each login may read two keys. Authentication must be on. */
+/** Reads two keys with each login, and returns each error code or "no error". Authentication must be on. */
 export async function tryLogins(build: Build, endpoint: string): Promise<Record<string, unknown>> {
   const { connect } = await build.load("@raftkv/client");
   const logins = { nobody: {}, root: ROOT_LOGIN, first: ANN, second: { ...ANN, password: ANNS_SECOND } };

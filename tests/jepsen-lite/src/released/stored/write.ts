@@ -21,13 +21,13 @@ import {
 
 const YEAR_SECONDS = 365 * 24 * 3600;
 const KEYS = 200;
-/** The store merges eight sorted tables into one, and each checkpoint writes one. */
+/** Each round's checkpoint writes one sorted table, and it takes eight tables to trigger a merge. */
 const ROUNDS = 10;
 const ODD_KEYS = ["", "00", "61", "6100", "61ff", "ff", "ffff", "c328", "80", "81", "f09f9880"];
 
 /**
- * Has a release write the files of its archive into `folder`. The node is killed with SIGKILL, so the last writes stand in its log
- * alone. Where there are users, authentication is on in the directory and in the snapshot.
+ * Uses a release to write the archive's files to `folder`. The node is killed with SIGKILL, so the last writes exist
+ * only in its log. If the release has users, authentication is on in both the data directory and the snapshot.
  */
 export async function writeStored(build: Build, release: Release, folder: string): Promise<void> {
   const library = await build.load("@raftkv/client");
@@ -41,7 +41,7 @@ export async function writeStored(build: Build, release: Release, folder: string
     return stdout;
   };
   const client = await library.connect({ endpoints: [endpoint], timeoutMs: 60_000 });
-  /** It leaves authentication on. */
+  /** Reads the node's contents, and leaves authentication enabled. */
   const show = async (): Promise<Shown> => {
     const contents = await readContents(client, endpoint);
     if (!build.hasStreams) return { contents, more: null, logins: null };
@@ -93,18 +93,18 @@ export async function writeStored(build: Build, release: Release, folder: string
   }
 }
 
-/** Writes of every kind. Returns the last revision. */
+/** Performs every kind of write, and returns the last revision. */
 async function writeRound(library: typeof Library, client: Client, round: number): Promise<number> {
   const { compare, del, get, put } = library;
   const keyAt = (at: number): string => `key/${String(at).padStart(4, "0")}`;
-  // Puts that come together are stored as packs.
+  // Concurrent puts are stored as packs.
   const some = Array.from({ length: KEYS }, (_, at) => at).filter((at) => at % (1 + (round % 3)) === 0);
   await Promise.all(some.map((at) => client.put(keyAt(at), `value ${at} of round ${round}`)));
   for (const [at, key] of ODD_KEYS.entries()) {
     const value = createHash("sha256").update(`${round} ${at}`).digest();
     await client.put(Buffer.from(key, "hex"), value.subarray(0, at * 3));
   }
-  // A large value stands in the history alone, and the sorted tables point to it.
+  // A large value is stored only in the history, and the sorted tables point to it.
   await client.put(`large/${round % 4}`, `round ${round} `.repeat(2_500));
   await client.put(`long/${"k".repeat(1_000)}/${round % 2}`, "a long key");
   await client.delete(keyAt(round * 7));
@@ -130,7 +130,7 @@ async function splitCatalog(client: Client, at: string): Promise<void> {
   ]);
 }
 
-/** The client library confirms its answers, so this session is spoken by hand. */
+/** Uses raw frames, because the client library would confirm the response. */
 async function writeUnconfirmed(build: Build, endpoint: string, value: string): Promise<UnconfirmedWrite> {
   const protocol = await build.load("@raftkv/protocol");
   const address = { endpoint, path: protocol.CLIENT_PATH };

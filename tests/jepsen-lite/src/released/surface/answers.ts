@@ -23,7 +23,7 @@ const ROUTES = [
   "GET /v1/admin/checkpoint",
 ];
 
-/** They run in this order, each with `--json`. LEASE and FILE stand for what differs from run to run. */
+/** The commands run in this order, each with `--json`. LEASE and FILE are placeholders. */
 const COMMANDS = [
   "kv put a 1",
   "kv put a 2 --prev",
@@ -55,7 +55,7 @@ const COMMANDS = [
   "snapshot save FILE",
   "snapshot inspect FILE",
 ];
-/** These came with streams, users and etcd's API. */
+/** The commands that exist only in releases with streams and users. */
 const LATER_COMMANDS = [
   "kv put brief 1 --ttl 1h",
   "kv incr n 2",
@@ -102,7 +102,7 @@ const LATER_ROUTES = [
 ];
 const TRANSACTION = 'version("a") = "0"\n\nput a 3\n\nget a\nput b 1\ndel c\n';
 
-/** What a running node answers: status and fields of routes, exit codes and fields of commands, and its metrics. */
+/** Records a running node's interface: HTTP statuses, exit codes, JSON fields and metrics. */
 export async function answerFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   const node = await (await build.load(build.hasStreams ? "@raftkv/etcd/node" : "@raftkv/node")).startNode();
@@ -147,7 +147,7 @@ async function askCommands(
   }
 }
 
-/** Help texts name the command's variables too, so only their effect shows that they still count. */
+/** Tests the effect of each variable, because a mention in the help text does not prove that it still works. */
 async function askVariables(
   facts: Facts,
   build: Build,
@@ -159,7 +159,7 @@ async function askVariables(
     const { exitCode } = await build.command(["member", "list", timeout], { env });
     facts.add(`${name} names no file`, [`exit=${exitCode}`]);
   }
-  // `lock` handles signals and has a child, so it gets a process of its own.
+  // `lock` handles signals and spawns a child, so it runs in a separate process.
   const lock = [build.executable, "lock", "l", `--endpoints=http://${endpoint}`, timeout];
   await runTool(process.execPath, [...lock, "--", "sh", "-c", "env > variables"], folder);
   const variables = readFileSync(join(folder, "variables"), "utf8");
@@ -177,7 +177,7 @@ async function askRoute(facts: Facts, endpoint: string, route: string): Promise<
   if (path === "/metrics") readMetrics(facts, body);
 }
 
-/** Kinds and labels of our own metrics. Those of the process come from a library, and differ from system to system. */
+/** Records the types and labels of raftkv's own metrics. Process metrics are skipped, as they vary by platform. */
 function readMetrics(facts: Facts, text: string): void {
   for (const [, name = "", kind = ""] of text.matchAll(/^# TYPE (raftkv_\w+) (\w+)$/gm)) {
     const labels =

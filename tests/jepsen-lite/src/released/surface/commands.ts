@@ -1,10 +1,10 @@
 import type { Build } from "../build.js";
 import { Facts } from "./facts.js";
 
-/** An option's line begins with its names; its description may go on over further lines. */
+/** Matches an option in the help text: its names, and a description that may span several lines. */
 const OPTION = /^ {2}(?:(-\w), | {4})(--[\w-]+)(.*(?:\n {8,}.*)*)/gm;
 
-/** Every command, with its arguments, flags and their choices, as `--help` shows them. */
+/** Records every command with its arguments, flags and choices, as shown by `--help`. */
 export async function commandFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   const waiting = ["raftkv"];
@@ -18,7 +18,7 @@ export async function commandFacts(build: Build): Promise<Facts> {
     )) {
       facts.add(command, [name]);
       facts.add(`${command} ${name}`, argumentCounts(usage));
-      // The help of `completion` is the script itself.
+      // `completion --help` prints the completion script instead of a help text.
       if (name !== "completion") waiting.push(`${command} ${name}`);
     }
   }
@@ -31,7 +31,10 @@ async function helpOf(build: Build, command: string, flag: string): Promise<stri
   return stdout;
 }
 
-/** `--json` is a switch, `--timeout=` takes a value, `--order=ascending` takes that one; `?` says that it may be left out. */
+/**
+ * Encodes the flags: `--json` is a switch, `--timeout=` takes a value, `--order=ascending` is a choice, and `--json?`
+ * is optional.
+ */
 function flagsIn(help: string): string[] {
   return [...help.matchAll(OPTION)].flatMap(([, short, long = "", rest = ""]) => {
     const choices = /\[choices:([^\]]*)\]/.exec(rest)?.[1]?.match(/[\w-]+/g) ?? [];
@@ -44,7 +47,7 @@ function flagsIn(help: string): string[] {
   });
 }
 
-/** `<name> [value]` takes 1 or 2 arguments. */
+/** Returns the allowed numbers of arguments. For example, `<name> [value]` allows 1 or 2. */
 function argumentCounts(usage: string): string[] {
   const required = usage.split("<").length - 1;
   return Array.from({ length: usage.split("[").length }, (_, more) => String(required + more));

@@ -1,8 +1,8 @@
-/** What a build offers to programs: for each subject, such as a class or a command, the words that it has. */
+/** A build's public interface, as a set of words for each subject. For example, a class has its member names. */
 export class Facts {
   readonly #words = new Map<string, Set<string>>();
 
-  /** Reads what `toString` wrote. */
+  /** Parses the output of `toString`. */
   static parse(text: string): Facts {
     const facts = new Facts();
     for (const line of text.split(/\r?\n/).filter((one) => one !== "")) {
@@ -24,7 +24,7 @@ export class Facts {
     }
   }
 
-  /** What stands here and not in `other`, a line a subject. What `other` has beyond that is no concern. */
+  /** Returns the facts that `other` lacks, one line per subject. Additional facts in `other` are ignored. */
   missingIn(other: Facts): string[] {
     return [...this.#words].flatMap(([subject, words]) => {
       const missing = [...words].filter((word) => other.#words.get(subject)?.has(word) !== true);
@@ -38,7 +38,7 @@ export class Facts {
   }
 }
 
-/** The names of all fields in a JSON value, as paths: `members[].name`. */
+/** Returns the paths of all fields in a JSON value, such as `.members[].name`. */
 export function fieldsOf(value: unknown, path = ""): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
   if (typeof value !== "object" || value === null) return [];

@@ -4,21 +4,21 @@ import { Facts } from "./facts.js";
 
 const COMMENT = /\/\*[^]*?\*\/|^\s*\/\/.*$/gm;
 const CAPITALS = /(?<=")[A-Z][A-Z_]{3,}(?=")/g;
-/** These words in capitals are not our error codes. */
+/** Matches uppercase words that are not raftkv error codes. */
 const NO_CODE = new RegExp(
   `^(?:${[
-    // The system, libraries and variables.
+    // System errors, signals, library errors and environment variables.
     "E[A-Z]+|SIG[A-Z]+|(?:ERR|WS|HPE|LEVEL|RAFTKV|FSM|DEMO)_.*|MODULE_NOT_FOUND|HOME|NO_COLOR",
-    // Magic numbers, and the words of other formats.
+    // Magic numbers, and keywords of other formats.
     "RAFTWAL|RKVS|RKVT|RWAB|BEGIN|CERTIFICATE|CURRENT|LOCK|HEAD|POST|CORRUPT|NOSPACE",
-    // The frames of HTTP/2.
+    // HTTP/2 frame types.
     "CONTINUATION|DATA|GOAWAY|HEADERS|PING|PRIORITY|PUSH_PROMISE|RST_STREAM|SETTINGS|WINDOW_UPDATE",
     // Placeholders and headings.
     "DOWN|NAME|OPERAND|PREFIX|REVISION|ROLE|TOKEN|USER|VALUE|SUCCESS|FAILURE",
   ].join("|")})$`,
 );
 
-/** What each entry point gives to a program that imports it, when it runs. */
+/** Records the runtime exports of each entry point. */
 export async function exportFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   for (const { name, exports } of build.packages) facts.add(`${name} paths`, Object.keys(exports));
@@ -29,7 +29,7 @@ export async function exportFacts(build: Build): Promise<Facts> {
   return facts;
 }
 
-/** The variables that a node asks its environment for, and the keys of its file of settings. */
+/** Records the environment variables that a node reads, and the keys of its settings file. */
 export async function variableFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   const { KNOBS, SETTINGS, keyOf, parseNodeOptions } = await build.load("@raftkv/node");
@@ -53,12 +53,12 @@ export async function variableFacts(build: Build): Promise<Facts> {
   return facts;
 }
 
-/** Error codes and exit codes. Only the protocol has a table of its errors, so the others are looked for in the code. */
+/** Records error codes and exit codes. Errors outside the protocol's table are found by scanning the code. */
 export async function codeFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
   const { ERRORS } = await build.load("@raftkv/client");
   for (const [code, traits] of Object.entries(ERRORS)) facts.add(`error ${code}`, pairsOf(traits));
-  // A code may move to another package.
+  // All packages are pooled, because an error code may move between them.
   const words = build.packages.flatMap(({ name }) => capitalsIn(build, name));
   facts.add("error codes", [...Object.keys(ERRORS), ...words.filter((word) => !NO_CODE.test(word))]);
   facts.add("exit codes of the command", pairsOf((await build.load("@raftkv/cli")).EXIT));
@@ -66,7 +66,7 @@ export async function codeFacts(build: Build): Promise<Facts> {
   return facts;
 }
 
-/** Numbers and switches are promised; texts for people are not. */
+/** Only numbers and booleans are part of the compatibility promise. Human-readable texts may change. */
 function pairsOf(table: object): string[] {
   return Object.entries(table).flatMap(([name, value]) =>
     typeof value === "number" || typeof value === "boolean" ? `${name}=${value}` : [],

@@ -7,7 +7,7 @@ import { typeFacts } from "./types.js";
 
 export interface Part {
   readonly what: string;
-  /** The facts of each release stand in a file of this name. */
+  /** The name of the file that stores each release's facts. */
   readonly file: string;
   readonly read: (build: Build) => Facts | Promise<Facts>;
 }
@@ -16,7 +16,7 @@ function part(name: string, what: string, read: Part["read"]): Part {
   return { what, file: `${name}.txt`, read };
 }
 
-/** All that a program can be written against. The same code reads it from each release and from today's. */
+/** The parts of the public interface. The same code extracts them from each release and from the current build. */
 export const PARTS: readonly Part[] = [
   part("exports", "packages, their paths and their exports", exportFacts),
   part("types", "types, methods, arguments and options", typeFacts),
