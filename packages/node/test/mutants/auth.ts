@@ -1,5 +1,5 @@
-import { mutantsIn } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 /** Errors in who may do what, and in logins. */
 export const AUTH: readonly Mutant[] = [

@@ -1,5 +1,5 @@
-import { mutantsIn } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 const forwarder = mutantsIn("service/forward/forwarder.ts", "service/forward/forwarder");
 const session = mutantsIn("service/forward/own-session.ts", "service/forward/forwarder");

@@ -1,5 +1,5 @@
-import { mutantsIn } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 const parts = mutantsIn("group/group-parts.ts", "group/between-turns");
 const members = mutantsIn("group/members/members.ts", "group/between-turns");

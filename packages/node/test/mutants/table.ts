@@ -1,7 +1,7 @@
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
-import { mutantsIn } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
 import { OUT_OF_STEP } from "./out-of-step.js";
 import { UPKEEP } from "./upkeep.js";
 

@@ -1,5 +1,5 @@
-import { mutantsIn } from "./mutant.js";
-import type { Mutant } from "./mutant.js";
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
 
 const expiry = mutantsIn("group/upkeep/key-expiry.ts", "group/upkeep/key-expiry");
 const gate = mutantsIn("service/writes/format-gate.ts", "service/writes/format-gate");
