@@ -242,9 +242,9 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("@raftkv/client", "stream/read-forwards.js"),
-          original: "if (this.#due <= this.#wanted)",
+          original: "if (this.#nextChunk <= this.#wanted)",
           replacement:
-            "if (this.#due <= this.#wanted || (this.#source.plan.follow && head.seq < this.#wanted))",
+            "if (this.#nextChunk <= this.#wanted || (this.#source.plan.follow && head.seq < this.#wanted))",
         },
       ],
       workload: "stream",
