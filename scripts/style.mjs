@@ -1,4 +1,4 @@
-// The rules of this house that no tool has: small files, boundaries between the packages, a pure core, rules that are defined.
+// Checks the style rules that the linter cannot: file sizes, package boundaries, a pure core, and cited rule names.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { kitProblems } from "./kit-rules.mjs";
@@ -8,7 +8,7 @@ import { ruleProblems } from "./rule-names.mjs";
 const SOURCE_LINES_MAX = 400;
 const TEST_LINES_MAX = 600;
 
-/** Who may import whom (docs/internals/architecture.md). Enforced by pnpm and tsc through the files that are checked here. */
+/** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
 const MAY_IMPORT = {
   raft: [],
   store: [],
@@ -22,7 +22,7 @@ const MAY_IMPORT = {
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
 
-/** Folders with sources that are not packages of the table above. */
+/** The source folders outside `packages`. */
 const OTHER_SOURCES = ["scripts", "tests", "bench", "examples"];
 const SKIPPED = new Set(["node_modules", "dist", "dist-test"]);
 const SOURCE_FILE = /\.(?:ts|mts|cts|js|mjs|cjs)$/;
@@ -42,7 +42,7 @@ function* sourceFiles(folder) {
   }
 }
 
-/** A switched-off check must say why behind `--`, and the boundaries cannot be switched off at all. */
+/** A comment that disables a lint rule must give a reason after `--`. Import boundaries cannot be disabled. */
 function commentProblems(path, lines) {
   const problems = [];
   for (const [index, line] of lines.entries()) {
@@ -61,7 +61,7 @@ function commentProblems(path, lines) {
   return problems;
 }
 
-/** Compiled in the wrong place; a declaration without a source beside it was written by hand. */
+/** Returns whether the file is compiler output among the sources. A declaration without a source is hand-written. */
 function isCompiled(root, path) {
   if (!/^packages\/[^/]+\/(?:src|test)\//.test(path)) return false;
   const source = path.replace(/\.d\.ts$/, ".ts");
@@ -82,7 +82,7 @@ function fileProblems(root) {
         problems.push(`${path} has ${lines.length - 1} lines, allowed are ${limit}`);
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
       problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
-      // This file spells the forbidden words out.
+      // These two files quote the forbidden words.
       if (path !== "scripts/style.mjs" && path !== "scripts/style.test.mjs")
         problems.push(...commentProblems(path, lines));
     }
@@ -100,7 +100,7 @@ function boundaryProblems(root) {
     }
     const names = allowed.map(packageName);
     const manifest = readJson(join(root, "packages", folder, "package.json"));
-    // Tests may use any public entry point, so devDependencies are free; that sources do not, the linter sees to.
+    // devDependencies are unrestricted, since tests may use any package. The linter keeps sources from importing them.
     for (const field of ["dependencies", "peerDependencies", "optionalDependencies"]) {
       for (const name of Object.keys(manifest[field] ?? {})) {
         if (OURS.test(name) && !names.includes(name)) {
@@ -122,7 +122,7 @@ function boundaryProblems(root) {
   return problems;
 }
 
-/** The core compiles without Node.js: no timers, no process, no Buffer, no console. */
+/** The core must compile without Node.js's types, so that it cannot use timers, process, Buffer or console. */
 function coreProblems(root) {
   const path = "packages/raft/src/core/tsconfig.json";
   const { types, lib } = readJson(join(root, path)).compilerOptions ?? {};
@@ -132,7 +132,7 @@ function coreProblems(root) {
   return problems;
 }
 
-/** Everything that breaks a rule, one line each, with the file it is in. */
+/** Returns a message for each violation. */
 export function styleProblems(root = ".") {
   return [...fileProblems(root), ...boundaryProblems(root), ...coreProblems(root), ...ruleProblems(root)];
 }
