@@ -64,7 +64,7 @@ function helpOf<O extends Options>({ about, name, operands, options }: Program<O
 export function commandOf(name: string, values: Readonly<Record<string, unknown>>): string {
   const words = Object.entries(values).flatMap(([key, value]) => {
     if (typeof value === "boolean" || value === null) return value === true ? [flagOf(key)] : [];
-    const text = [value].flat().join(",");
+    const text = [value].flat().map(String).join(",");
     if (text === "") return [];
     return [flagOf(key), /^[\w.,:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`];
   });
