@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KNOBS, SETTINGS, flagOf } from "@raftkv/node/configuration";
+import { KNOBS, SETTINGS, flagOf } from "@raftkv/node";
 import { expect } from "chai";
 import { COMMANDS as COMMAND_GROUPS } from "../../dist/commands.js";
 import { raftkv } from "../support/captured.js";
