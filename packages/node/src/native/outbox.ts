@@ -3,8 +3,8 @@ import type { EncodedEvent, PackedFrame, WireReply } from "@raftkv/protocol";
 import { EventFanOut } from "./event-fan-out.js";
 
 /**
- * Collects what leaves for one client at the end of a turn, in its order: replies in as few frames as they fit into, and events once
- * for all watches that get the same.
+ * Buffers one client's output, in order, until the end of the event-loop turn. Replies are packed into as few frames as
+ * possible, and watches that receive the same events share a frame.
  */
 export class Outbox {
   readonly #frameBytes: number;
@@ -14,13 +14,13 @@ export class Outbox {
   #frames: Buffer[] = [];
   #framesBytes = 0;
 
-  /** @param frameBytes of one frame, at most, if it can be cut. */
+  /** @param frameBytes the maximum frame size. Only content that cannot be split may exceed it. */
   constructor(frameBytes: number) {
     this.#frameBytes = frameBytes;
     this.#events = new EventFanOut(frameBytes);
   }
 
-  /** The client speaks VERSION_OF_SHARED_EVENTS. */
+  /** Call this if the client supports VERSION_OF_SHARED_EVENTS. */
   shareEvents(): void {
     this.#events.isShared = true;
   }
@@ -29,19 +29,19 @@ export class Outbox {
     return this.#replies.length === 0 && this.#events.isEmpty && this.#frames.length === 0;
   }
 
-  /** The approximate size of all that waits here. */
+  /** The approximate size of the buffered output. */
   get bytes(): number {
     return this.#repliesBytes + this.#events.bytes + this.#framesBytes;
   }
 
-  /** @param bytes of keys and values in it, about. */
+  /** @param bytes the approximate size of the reply's keys and values. */
   reply(reply: WireReply, bytes: number): void {
     if (!this.#events.isEmpty) this.#encode();
     this.#replies.push(reply);
     this.#repliesBytes += bytes;
   }
 
-  /** @param moreOfRevision the last transaction goes on in the next call for this watch. */
+  /** @param moreOfRevision true if the last transaction continues in the next call for this watch. */
   events(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
     if (this.#replies.length > 0) this.#encode();
     this.#events.add(watchId, events, moreOfRevision);
@@ -52,7 +52,7 @@ export class Outbox {
     this.#add(frame);
   }
 
-  /** All of it, each frame with its head in front; empty then. */
+  /** Returns all buffered frames, each with its WebSocket header, and empties the outbox. */
   take(): { readonly frames: readonly Buffer[]; readonly bytes: number } {
     this.#encode();
     const taken = { frames: this.#frames, bytes: this.#framesBytes };
@@ -69,7 +69,7 @@ export class Outbox {
     this.#framesBytes = 0;
   }
 
-  /** There are either replies or events. */
+  /** Encodes the pending replies or events. Only one of the two kinds is pending at a time. */
   #encode(): void {
     if (!this.#events.isEmpty) for (const frame of this.#events.take()) this.#add(frame);
     if (this.#replies.length === 0) return;
@@ -79,7 +79,7 @@ export class Outbox {
     for (const frame of encodeReplies(replies, this.#frameBytes)) this.#add(frame);
   }
 
-  /** Head and frame in one piece; `ws` would write them as two. */
+  /** Joins the header and payload into one buffer, which `ws` would write as two. */
   #add(frame: PackedFrame): void {
     this.#frames.push(withHead(frame, false));
     this.#framesBytes += frame.length;

@@ -21,7 +21,7 @@ import type { WireReply } from "@raftkv/protocol";
 import { InvariantViolation } from "raft-ts";
 import { refusalOf, refusalReply } from "../service/refusals.js";
 
-/** What a client is told of a command that was applied. */
+/** Converts the result of an applied command into the client's reply. */
 export function resultReply(requestId: number, result: CommandResult): WireReply {
   switch (result.kind) {
     case "put":

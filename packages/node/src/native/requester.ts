@@ -5,7 +5,7 @@ import type { Reader } from "../service/reads/read-path.js";
 
 /** The connection that a request came from, and that receives its reply. */
 export interface Requester extends Reader, WriteOrigin {
-  /** The client is anonymous if this is absent. */
+  /** Absent for an anonymous client. */
   login?: Login;
   /** Sends a warning, if the client's protocol version supports them. */
   warn?(code: string, message: string): void;

@@ -15,7 +15,7 @@ import type { EventForm, EventSink } from "../service/watch/watcher.js";
 import type { Watches } from "../service/watch/watches.js";
 import type { Requester } from "./requester.js";
 
-/** A native connection, as its watches see it. */
+/** The part of a native connection that its watches use. */
 export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answer" | "refused"> {
   /** `moreOfRevision` means that the last transaction continues in the next call. */
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void;
@@ -43,8 +43,9 @@ export class NativeWatches {
   }
 
   /**
-   * A denial is final for the client, so a lagging member catches up before it denies a watch. A watch that starts "now"
-   * waits while a restarted member replays its log. Later requests of the connection keep their place behind both.
+   * Clients treat a denial as final, so a lagging member catches up before it denies a watch. A watch that starts at
+   * the current revision waits until a restarted member has replayed its log. In both cases, the connection's later
+   * watch requests wait too, to preserve their order.
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
     const { authority, onFailed, watches } = this.#options;

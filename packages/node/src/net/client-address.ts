@@ -34,7 +34,7 @@ const DRAIN_LOOK_MS = 2;
 /** All connections are checked at this interval. */
 const LOOK_MS = 250;
 
-/** The native protocol's part of the address, which gets all WebSocket upgrades. */
+/** The native protocol's handler, which receives all WebSocket upgrades on the client address. */
 export interface UpgradeHandler {
   /** The number of clients that have completed their handshake. */
   readonly connections: number;
@@ -66,13 +66,13 @@ export class ClientAddress implements Entrance {
   readonly monitored = new Set<MonitoredConnection>();
   readonly gate: ConnectionGate;
   handler: CombinedHandler = combineHandlers([]);
-  /** The number of connections that were closed for misbehaving. */
+  /** The number of connections that were closed for violating the protocol or a limit. */
   cutCount = 0;
-  /** The number of connections and HTTP requests that were turned away. */
+  /** The number of connections and HTTP requests that were rejected. */
   refused = 0;
   readonly #options: ClientAddressOptions;
   readonly #monitor: ConnectionMonitor;
-  /** The clients of all protocols but the native one. */
+  /** The client sockets of all protocols except the native one. */
   readonly #sockets = new Set<Socket>();
   readonly #offeredBoth = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
@@ -122,12 +122,12 @@ export class ClientAddress implements Entrance {
     return this.#monitor.isCrowded;
   }
 
-  /** Null without TLS. */
+  /** Null if the address does not use TLS. */
   get certificateExpiresAtMs(): number | null {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  /** Returns the address that it is bound to. */
+  /** Starts listening, and returns the bound address. */
   async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[]): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
@@ -158,7 +158,7 @@ export class ClientAddress implements Entrance {
     return true;
   }
 
-  /** A stopping node accepts no more gRPC clients, but serves probes and proxies as long as it listens. */
+  /** A stopping node rejects new gRPC clients, but still serves probes and proxies while it listens. */
   admitHttp2(socket: Socket): boolean {
     return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
   }
@@ -198,15 +198,18 @@ export class ClientAddress implements Entrance {
     this.lines.warn(kind, { remote }, `cut a client: ${why}`);
   }
 
-  /** Sends the connected clients to other nodes. A client that connects later is still told why this node does not serve. */
+  /**
+   * Asks the connected clients to move to other nodes. The port stays open, so new clients get an error with the
+   * reason.
+   */
   disconnect(): void {
     void this.#native?.goAway("the node does not serve");
     this.handler.goAway();
   }
 
   /**
-   * Begins a planned stop for the clients of other protocols. They never resend a write, so they are sent away before any is
-   * refused (E4). Waits for the answers to accepted calls as long as `mayAnswer` returns true.
+   * Starts a graceful shutdown for the clients of non-native protocols. These clients never retry a write, so they are
+   * asked to leave before any write is refused (E4). Waits for calls in progress while `mayAnswer` returns true.
    */
   async drain(mayAnswer: () => boolean): Promise<void> {
     this.#isStopping = true;
@@ -215,12 +218,12 @@ export class ClientAddress implements Entrance {
     while (this.handler.isAnswering && mayAnswer() && performance.now() < endMs) await delay(DRAIN_LOOK_MS);
   }
 
-  /** Clients cannot connect from now on, so they know that nothing was done. */
+  /** Closes the port. A client whose connection is refused knows that its request had no effect. */
   stopListening(): void {
     this.#http?.close();
   }
 
-  /** Sends the pending replies, says goodbye, and gives the clients a moment to disconnect. */
+  /** Sends the pending replies, closes all connections gracefully, and waits briefly for clients to disconnect. */
   async close(): Promise<void> {
     if (this.#looker !== null) clearInterval(this.#looker);
     this.stopListening();
@@ -237,7 +240,7 @@ export class ClientAddress implements Entrance {
     this.lines.close();
   }
 
-  /** Closes all connections without a goodbye. */
+  /** Destroys all connections immediately. */
   terminate(): void {
     if (this.#looker !== null) clearInterval(this.#looker);
     this.stopListening();
@@ -248,8 +251,9 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * Chooses among the ALPN protocols that a client offers. A proxy for gRPC offers both, so HTTP/2 comes first, as in etcd.
-   * A probe offers both too, and gets HTTP/1.1 when there is no room for a client, because pages need none there.
+   * Chooses among the ALPN protocols that a client offers. gRPC proxies offer both HTTP/2 and HTTP/1.1, so HTTP/2 is
+   * preferred, as in etcd. Probes offer both too. When the client limit is reached they get HTTP/1.1, because an
+   * HTTP/1.1 page request does not count as a client.
    */
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
     const hasHttp2 = offered.includes("h2");

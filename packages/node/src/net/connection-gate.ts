@@ -12,33 +12,33 @@ import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import { certificateFault, handshakeFailure, isOver, isTlsHandshake } from "./tls/who-connects.js";
 
 export interface ConnectionGateOptions {
-  /** What those who come are to become. */
+  /** Whether this address accepts clients or cluster members. */
   readonly who: "clients" | "members";
-  /** From the connection to the end of an HTTP head, or of the hello. */
+  /** The time allowed from connecting until the HTTP headers or the hello are complete. */
   readonly handshakeMs: number;
-  /** Connections that have neither said hello nor have an HTTP request under way. */
+  /** The limit on connections that have neither sent a hello nor have an HTTP request in progress. */
   readonly waitingMax: number;
-  /** HTTP requests under way. */
+  /** The limit on HTTP requests in progress. */
   readonly requestsMax: number;
-  /** How long a response may wait for its reader. */
+  /** How long a response may stay unread before its connection is closed. */
   readonly unreadMs: number;
   readonly lines: RepeatedLines;
-  /** A connection or a request was refused, or gave way. */
+  /** Called when a connection or request is rejected or evicted. */
   readonly onTurnedAway: () => void;
   readonly onRequest: (request: IncomingMessage, response: ServerResponse) => void;
   readonly onUpgrade: (request: IncomingMessage, socket: Socket, head: Buffer) => void;
-  /** Whether they must have shown a certificate of the CA. */
+  /** Whether every connection must present a certificate signed by the CA. */
   readonly wantsCertificates: boolean;
 }
 
-/** Admits the clients of other protocols than the native one. Both methods return false if there is no room. */
+/** Admits the clients of non-native protocols. Both methods return false if the client limit is reached. */
 export interface Entrance extends ProtocolHost {
   readonly handler: CombinedHandler;
   admit(socket: Socket): boolean;
   admitHttp2(socket: Socket): boolean;
 }
 
-/** Somebody who asked, and since when nothing of the answers has gone on its way. */
+/** A connection with HTTP requests in progress. `sinceMs` is when its responses last made progress. */
 interface Asking {
   requests: number;
   readonly progress: LinkProgress;
@@ -47,40 +47,39 @@ interface Asking {
 
 const TIMED_OUT = "ERR_HTTP_REQUEST_TIMEOUT";
 
-/** What is answered to bytes that are no HTTP, by the parser's code; 400 for all others. */
+/** The response status for each error code of the HTTP parser. All other codes get 400. */
 const HEAD_ERRORS: Readonly<Record<string, string>> = {
   [TIMED_OUT]: "408 Request Timeout",
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
 };
 
-/** What a client hears that the node has no room for. */
 const TOO_MANY_CONNECTIONS =
   "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
 
-/** Empty SETTINGS, and a GOAWAY whose last stream is 0: every request may be sent again (RFC 9113, 6.8). */
+/** An empty SETTINGS frame and a GOAWAY with last stream 0, which lets the client retry everything (RFC 9113, 6.8). */
 const NOTHING_TAKEN = Buffer.from("0000000400000000000000080700000000000000000000000000", "hex");
 
-/** Requests of one connection that may wait for their answers: most clients wait for each one before they send the next. */
+/** The limit on pipelined requests per connection. Most clients do not pipeline at all. */
 const PIPELINED_MAX = 16;
 
-/** What makes an address speak TLS. */
+/** The flag that enables TLS on each kind of address. */
 const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" } as const;
 
 /**
- * Who has connected and is not known yet, and who asks by HTTP (C7). Anybody can connect; so of those who wait the one that has waited
- * longest gives way when there are too many. Who speaks is through in a moment.
+ * Limits HTTP requests and connections that have not finished their handshake (C7). When too many connections are
+ * waiting, the oldest is evicted. A genuine client finishes its handshake quickly, so it is rarely the oldest.
  */
 export class ConnectionGate {
   readonly #options: ConnectionGateOptions;
-  /** In the order in which they came. */
+  /** The connections that have not finished their handshake or are idle between HTTP requests, oldest first. */
   readonly #waiting = new Set<Duplex>();
-  /** Those that would not understand HTTP: TLS is still to be agreed on them, or they were upgraded. */
+  /** Sockets that cannot take an HTTP/1.1 response, because they are still in the TLS handshake or were upgraded. */
   readonly #withoutHttp = new WeakSet<Duplex>();
   readonly #asking = new Map<Socket, Asking>();
-  /** How many requests of a connection have no answer yet, those among them that are refused. */
+  /** The number of unanswered requests on each connection, including requests that are being rejected. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
-  /** The guest's latest call on a connection. */
+  /** The latest protocol call on each connection. */
   readonly #calls = new WeakMap<Duplex, IncomingMessage>();
   #entrance: Entrance | null = null;
   #requests = 0;
@@ -89,7 +88,7 @@ export class ConnectionGate {
     this.#options = options;
   }
 
-  /** Before anything is read from it. What it serves comes through here: it must have no other listeners for requests. */
+  /** Attaches the gate to a server. Call this before the server listens, and add no other request listeners. */
   guard(server: Server, entrance: Entrance | null = null): void {
     const { handshakeMs } = this.#options;
     this.#entrance = entrance;
@@ -117,7 +116,7 @@ export class ConnectionGate {
     return this.#waiting.size;
   }
 
-  /** It has said hello. */
+  /** Marks a connection's handshake as complete. */
   admitted(socket: Duplex): void {
     this.#waiting.delete(socket);
   }
@@ -135,11 +134,12 @@ export class ConnectionGate {
     else this.page(request, response);
   }
 
-  /** Serves a request for a page in its turn, whichever version of HTTP has brought it. */
+  /** Serves a request for one of the node's pages, over either HTTP version, within the limit and the throttle. */
   page(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
-    // Whoever watches over the process must not end it for what others ask; this costs no more than a refusal.
+    // Liveness probes are exempt, so that other clients' load cannot get the node restarted. They cost no more than a
+    // 503.
     const isHealth = request.url === "/health" || request.url === "/livez";
     if (this.#requests >= requestsMax && !isHealth) {
       const why = "too many HTTP requests";
@@ -180,9 +180,9 @@ export class ConnectionGate {
       socket.once("close", () => clearTimeout(timer));
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
-      // The last place was taken during its handshake. It may ask again, and is then given HTTP/1.1.
+      // The client limit was reached during the handshake. When the client retries, it will be given HTTP/1.1.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, NOTHING_TAKEN);
-      // A connection that fails sends a client of gRPC to another node; one that answers with errors would keep it.
+      // A failed connection makes a gRPC client try another node, whereas error responses would keep it here.
       else socket.destroy();
       return;
     }
@@ -190,8 +190,8 @@ export class ConnectionGate {
   }
 
   /**
-   * Node.js tells of all requests that lie in what was read, two thousand at times, before anything else is done (C5). So who sends on and on without
-   * an answer is cut.
+   * Enforces the pipelining limit, and returns false if it closed the connection. Node.js emits all requests from one
+   * read, sometimes two thousand, before it runs anything else (C5).
    */
   #isInTurn(socket: Socket, response: ServerResponse): boolean {
     const open = this.#pipelined.get(socket) ?? 0;
@@ -210,7 +210,7 @@ export class ConnectionGate {
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (request.socket.destroyed) {
-      // What stands in for the socket would pass its error on, and nobody listens for that.
+      // `socket` may be a wrapper stream, which would re-emit the real socket's error with no listener attached.
       socket.destroy();
       return;
     }
@@ -227,7 +227,10 @@ export class ConnectionGate {
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);
   }
 
-  /** Any page that somebody looks at could come in through their browser: from within the network, and with their certificate. */
+  /**
+   * Rejects upgrades from browsers. Otherwise any web page could connect from inside the user's network, with the
+   * user's certificate.
+   */
   #pageRefusal({ headers, socket }: IncomingMessage): string | null {
     if (headers.origin === undefined) return null;
     const { lines, onTurnedAway } = this.#options;
@@ -237,7 +240,7 @@ export class ConnectionGate {
     return "Web Pages Are Not Served";
   }
 
-  /** Null: it may come in. */
+  /** Returns why the connection's certificate is rejected, or null if the connection may proceed. */
   #certificateRefusal(socket: Socket): string | null {
     const { lines, onTurnedAway, wantsCertificates, who } = this.#options;
     const fault = wantsCertificates ? certificateFault(socket, who) : null;
@@ -248,12 +251,11 @@ export class ConnectionGate {
     return `${CERTIFICATE_REFUSED}${fault}`;
   }
 
-  /** The node stops. */
   close(): void {
     for (const socket of this.#waiting) socket.destroy();
   }
 
-  /** Cuts those who asked for something and do not read it. */
+  /** Closes the connections that are not reading their responses. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
     for (const [socket, asking] of this.#asking) {
@@ -273,18 +275,18 @@ export class ConnectionGate {
     asking.requests -= 1;
     if (asking.requests > 0) return;
     this.#asking.delete(socket);
-    // A connection of HTTP/2 stays a client between its pages.
+    // An HTTP/2 connection still counts as a client between page requests.
     if (!socket.destroyed && !this.#withoutHttp.has(socket)) this.#waiting.add(socket);
   }
 
   #left(socket: Socket): void {
     this.#waiting.delete(socket);
-    // Of several requests on one socket Node.js tells only the first that it is gone.
+    // When a socket with pipelined requests closes, Node.js notifies only the first response.
     this.#requests -= this.#asking.get(socket)?.requests ?? 0;
     this.#asking.delete(socket);
   }
 
-  /** From here on another socket stands for the connection, the one over TLS. */
+  /** Replaces the raw socket with its TLS socket in `#waiting`. */
   #secured(socket: Socket): void {
     for (const below of this.#waiting) {
       if (!isOver(below as Socket, socket)) continue;
@@ -308,7 +310,8 @@ export class ConnectionGate {
     this.#options.onTurnedAway();
     this.#options.lines.warn(why, { remote: remoteOf(oldest as Socket) }, `cut the oldest of ${why}`);
     this.#waiting.delete(oldest);
-    // A client would take a silent end for a node that wants TLS. The answer is not waited for: the file is needed now.
+    // A client would take a silent close to mean that the node requires TLS. The write is not awaited, because the file
+    // descriptor is needed now.
     if (this.#options.who === "clients" && oldest.writable && !this.#withoutHttp.has(oldest))
       oldest.write(TOO_MANY_CONNECTIONS);
     oldest.destroy();
@@ -317,7 +320,7 @@ export class ConnectionGate {
   #noHttp(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
     const isInCall = this.#calls.get(socket)?.complete === false;
-    // The body of a call may be a stream without end. The guest has its own limit for a message that stays unfinished.
+    // A call's body may be an endless stream. The protocol has its own timeout for incomplete messages.
     if (isInCall && error.code === TIMED_OUT) return;
     const remote = remoteOf(socket as Socket);
     const failure = handshakeFailure(error);
@@ -328,7 +331,7 @@ export class ConnectionGate {
       return;
     }
     const code = error.code ?? "";
-    // It was reset, or went away in the middle: nobody is there to be answered.
+    // The client reset the connection or closed it mid-request, so no response can be sent.
     if (!socket.writable || code === "ECONNRESET" || (isInCall && code === "HPE_INVALID_EOF_STATE")) {
       socket.destroy();
       return;

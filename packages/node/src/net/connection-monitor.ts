@@ -1,42 +1,41 @@
 import { performance } from "@raftkv/protocol/timers";
 
-/** A client's connection, of whichever protocol. */
+/** A client connection of any protocol. */
 export interface MonitoredConnection {
   readonly unsentBytes: number;
   readonly partialBytes: number;
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void;
-  /** Cuts it without a goodbye. */
+  /** Destroys the connection without a close handshake. */
   drop(why: string): void;
 }
 
 export interface ConnectionMonitorOptions {
-  /** A client may be silent for so long, with its pings unanswered. */
+  /** How long a client may stay silent and leave pings unanswered. */
   readonly silenceMs: number;
-  /** All clients together may leave so many bytes of replies unread. */
+  /** The limit on the total size of unread replies across all clients. */
   readonly allUnreadBytesMax: number;
-  /** All clients together may have so many bytes in frames that are not complete yet. */
+  /** The limit on the total size of incomplete incoming frames across all clients. */
   readonly partialBytesMax: number;
 }
 
-/** Sizes are summed at most this often: some thousand connections take a fraction of a millisecond. */
+/** The minimum interval between summing the sizes. Summing a few thousand connections takes under a millisecond. */
 const SIZES_EVERY_MS = 20;
 
 const UNREAD = "too many bytes of replies wait unread, and it has most of them";
 const PARTIAL = "too many bytes of frames are not whole, and it has most of them";
 
 /**
- * Checks all client connections periodically. It finds those that are half open, and bounds the memory that all clients
- * together take by cutting those that take most (C7). Between two checks it keeps upper bounds of both sizes, so that fast
- * growth is noticed early.
+ * Checks all client connections periodically. It drops half-open connections, and bounds the clients' total memory by
+ * dropping the largest users (C7). Between checks it tracks upper bounds of both totals to notice fast growth early.
  */
 export class ConnectionMonitor {
   readonly #options: ConnectionMonitorOptions;
   readonly #connections: ReadonlySet<MonitoredConnection>;
   #lookedAtMs = performance.now();
   #sizedAtMs = performance.now();
-  /** An upper bound: the sum at the last check, plus all that was sent since. */
+  /** An upper bound: the total at the last check plus the bytes sent since. */
   #unreadBytes = 0;
-  /** An upper bound too: the sum at the last check, plus all that was received since. */
+  /** An upper bound: the total at the last check plus the bytes received since. */
   #partialBytes = 0;
 
   constructor(options: ConnectionMonitorOptions, connections: ReadonlySet<MonitoredConnection>) {
@@ -54,14 +53,14 @@ export class ConnectionMonitor {
     if (this.#partialBytes > this.#options.partialBytesMax) this.#sizeSoon();
   }
 
-  /** Half of the limit for unread replies is used, so clients with many unread bytes get no more for now. */
+  /** True once unread replies reach half their limit. Slow clients then get no more replies until they catch up. */
   get isCrowded(): boolean {
     return this.#unreadBytes * 2 > this.#options.allUnreadBytesMax;
   }
 
   look(nowMs: number, everyMs: number): void {
     const { silenceMs } = this.#options;
-    // If this process stood still, it has not read what came meanwhile, and the clients are not to blame for the silence.
+    // If this process was stalled, it has not read its sockets, so the silence does not count against the clients.
     const wasAsleep = nowMs - this.#lookedAtMs > 2 * everyMs + silenceMs / 4;
     this.#lookedAtMs = nowMs;
     for (const connection of this.#connections) connection.look(nowMs, wasAsleep, silenceMs);

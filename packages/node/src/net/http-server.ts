@@ -3,21 +3,22 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { LiveCertificates } from "./tls/live-certificates.js";
 
-/** A machine that vanished is found out by its kernel's silence, also while nobody looks at the connection. */
+/** TCP keep-alive detects a vanished machine even on connections that the node does not monitor itself. */
 const KEEPALIVE_MS = 15_000;
 
 /**
- * Some clients offer to go on in another protocol with whatever they ask, as Java's does with HTTP/2. Who does not take that up answers as if nothing had been said (RFC 9110,
- * 7.8), but Node.js takes every offer for an upgrade as soon as a server knows of one kind.
+ * Treats only WebSocket upgrades as upgrades. Some clients, such as Java's, offer an upgrade to HTTP/2 with every
+ * request. A server may ignore the offer (RFC 9110, 7.8), but Node.js treats every offer as an upgrade once the server
+ * has an `upgrade` listener.
  */
 class Request extends IncomingMessage {
-  /** Set by Node.js, also while this is being made. */
+  /** `declare` avoids an initializer, because Node.js already sets this field in the base constructor. */
   declare private offered: boolean | null;
 
   get upgrade(): boolean {
-    // Behind an upgrade it reads no more requests, as nothing else makes it do with those that came together: so for one that was cut this ends them (C5).
+    // Reporting an upgrade is the only way to stop Node.js parsing the pipelined requests of a closed socket (C5).
     if (this.socket.destroyed) return true;
-    // Of a CONNECT, which is one as well, there is no such header.
+    // A CONNECT request is an upgrade too, but has no `upgrade` header.
     const { upgrade = "websocket" } = this.headers;
     return this.offered === true && upgrade.toLowerCase() === "websocket";
   }
@@ -27,7 +28,9 @@ class Request extends IncomingMessage {
   }
 }
 
-/** The server of one address of a node: over TLS where that has certificates. It serves nobody until a ConnectionGate guards it. */
+/**
+ * Creates the HTTP server for one address, with TLS if `certificates` is given. A ConnectionGate adds its listeners.
+ */
 export function createHttpServer(
   handshakeMs: number,
   certificates: LiveCertificates | null,

@@ -7,8 +7,8 @@ interface Waiting {
 }
 
 /**
- * Answers HTTP requests one by one, with a pause after each: the metrics alone take some milliseconds, and a caller that polls
- * without end must not take the node from its clients (C5, C7). `ConnectionGate` limits how many may wait.
+ * Answers HTTP requests one at a time, with a pause after each. Rendering the metrics takes milliseconds, so a tight
+ * polling loop could otherwise starve the clients (C5, C7). `ConnectionGate` limits the length of the queue.
  */
 export class HttpThrottle {
   #waiting: Waiting[] = [];
@@ -27,7 +27,7 @@ export class HttpThrottle {
 
   #next(): void {
     this.#isPaused = false;
-    // A request whose caller has gone costs nothing more.
+    // Skip requests whose client has disconnected.
     let next = this.#waiting.shift();
     while (next?.response.destroyed === true) next = this.#waiting.shift();
     if (next !== undefined) this.#begin(next.answer);

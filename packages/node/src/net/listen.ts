@@ -5,8 +5,8 @@ import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 
 /**
- * Returns the address that the server is bound to: of a name, the one that it has on this machine.
- * @throws {ListenError} names the address and why, as with a port in use.
+ * Starts listening, and returns the bound address with any host name resolved.
+ * @throws {ListenError} with the address and the cause, such as a port in use.
  */
 export async function listen(server: Server, address: HostPort): Promise<HostPort> {
   await new Promise<void>((resolve, reject) => {

@@ -3,20 +3,20 @@ import type { Socket } from "node:net";
 import { TLSSocket, Server as TlsServer } from "node:tls";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/** A client of HTTP/2 begins with this (RFC 9113, 3.4). */
+/** The connection preface that every HTTP/2 client sends first (RFC 9113, 3.4). */
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
 export interface PrefaceOptions {
   readonly withinMs: number;
-  /** `head` is all that was read. */
+  /** `head` holds the bytes that have already been read. */
   readonly onHttp2: (socket: Socket, head: Buffer) => void;
-  /** Too little came in time to tell. */
+  /** Called if too few bytes arrived in time to identify the protocol. */
   readonly onLate: (socket: Socket) => void;
 }
 
 /**
- * Looks at the first bytes of each connection before the server's parser gets it. What is no HTTP/2 goes to the parser with those
- * bytes, and nothing of this stays in its way. To be called before anybody else listens for the server's connections.
+ * Inspects the first bytes of each connection and diverts HTTP/2 to `onHttp2`. Other connections are passed, with those
+ * bytes, to the server's own parser. Call this before adding any other connection listener to the server.
  */
 export function divertHttp2(server: Server, options: PrefaceOptions): void {
   const event = server instanceof TlsServer ? "secureConnection" : "connection";
@@ -30,7 +30,7 @@ export function divertHttp2(server: Server, options: PrefaceOptions): void {
 }
 
 function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => void): void {
-  // A client that has agreed on HTTP/2 and sends something else would not understand an answer in HTTP/1.1.
+  // A client that negotiated HTTP/2 would not understand an HTTP/1.1 error, even if its preface is wrong.
   const isAgreed = socket instanceof TLSSocket && socket.alpnProtocol === "h2";
   let head: Buffer | null = null;
   const destroy = (): void => void socket.destroy();
@@ -56,7 +56,7 @@ function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => v
     stop();
     options.onLate(socket);
   };
-  // If this process stood still, the bytes may be there and unread: timers run before sockets are read.
+  // Timers run before sockets are read, so after a stall the second timer gives pending bytes a chance to arrive.
   let timer = setTimeout(() => (timer = setTimeout(late, 1)), options.withinMs);
   socket.on("data", look).on("end", destroy).on("error", destroy).on("close", stop);
 }

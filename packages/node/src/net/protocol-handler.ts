@@ -4,25 +4,25 @@ import type { KeptBytes } from "../pace/kept-bytes.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
 import type { ThrottledSocket } from "./socket-throttle.js";
 
-/** A protocol's part of the client address. If several protocols want the same connection or request, the first one gets it. */
+/** A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. */
 export interface ProtocolHandler {
   /**
-   * Takes an HTTP/2 connection; `head` is what has been read from it. A `refusal` explains why the client's certificate is
-   * not accepted. The handler may report that, and the node closes the connection soon.
+   * Takes over an HTTP/2 connection. `head` holds the bytes already read. A non-null `refusal` explains why the
+   * client's certificate was rejected; the handler may report it before the node closes the connection.
    */
   connect?(socket: Socket, head: Buffer, host: ProtocolHost, refusal: string | null): void;
-  /** Claims an HTTP/1.1 request for `call`. Its connection then counts as a client, and not against the limits for pages. */
+  /** Claims an HTTP/1.1 request for `call`. Its connection then counts toward the client limit, not the page limits. */
   isCall?(request: IncomingMessage): boolean;
   call?(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void;
   /** Answers a request for a page, or returns false if the protocol has no such page. */
   page?(request: IncomingMessage, response: ServerResponse): boolean;
-  /** Returns fields to add to the answer of `/health`. */
+  /** Returns fields to add to the response of `/health`. */
   health?(query: URLSearchParams): Readonly<Record<string, string>>;
   /** Returns the number of finished calls, by method and status name. */
   callCounts?(): Iterable<{ readonly method: string; readonly code: string; readonly count: number }>;
-  /** Sends the clients to other nodes. Each connection closes once its last call is answered. */
+  /** Asks the clients to move to other nodes. Each connection closes once its last call is answered. */
   goAway?(): void;
-  /** True while a call is about to be answered. Streams and waits for a lock do not count. */
+  /** True while a short call is in progress. Streams and calls that wait for a lock do not count. */
   readonly isAnswering?: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface ProtocolConnection extends MonitoredConnection, ThrottledSocket
 
 /** Applies the node's limits, which all protocols share, to a protocol's connections (C5, C7). */
 export interface ProtocolHost {
-  /** True while all clients together have so many unread replies that the slow ones should get no more. */
+  /** True while the total of unread replies is so high that slow clients should be sent no more. */
   readonly isCrowded: boolean;
   /** Counts the bytes of the requests that open calls keep in memory. */
   readonly kept: KeptBytes;
@@ -45,9 +45,9 @@ export interface ProtocolHost {
   enter(connection: ProtocolConnection): void;
   sent(bytes: number): void;
   received(bytes: number): void;
-  /** Charges the connection for work that equals reading this many bytes. It may call the connection's `hold`. */
+  /** Charges the connection for work equivalent to reading `bytes` bytes. This may call the connection's `hold`. */
   worked(connection: ProtocolConnection, bytes: number): void;
-  /** Logs and counts that the connection was closed for misbehaving. `kind` must be one of a few fixed texts. */
+  /** Logs and counts a connection that was closed for misbehaving. `kind` must come from a small fixed set. */
   cut(connection: ProtocolConnection, kind: string, why: string): void;
 }
 

@@ -1,25 +1,24 @@
 import { pauseAfterTurn } from "../pace/pause.js";
 
-/** After so many bytes in one turn, about half a millisecond of work, the heaviest senders wait for the next. */
+/** The bytes read per turn, about half a millisecond of work, after which heavy senders are paused. */
 const TURN_BYTES = 512 * 1024;
-/** A socket that brought no more than this in a turn is never held, whatever the others send. */
+/** A socket that delivers at most this many bytes in a turn is never paused. */
 const SMALL_BYTES = 32 * 1024;
-/** A socket whose client sends at full speed delivers so much at a time. */
+/** The size of one read from a socket whose client sends at full speed. */
 const CHUNK_BYTES = 64 * 1024;
 
 /** A connection whose incoming bytes are counted. */
 export interface ThrottledSocket {
-  /** The throttle keeps here in which turn the socket brought bytes last, and how many. */
+  /** The last turn in which the socket delivered data, and the bytes in that turn. The throttle maintains both. */
   turn: number;
   turnBytes: number;
-  /** A held socket is not read. */
+  /** Pauses or resumes reading from the socket. */
   hold(isHeld: boolean): void;
 }
 
 /**
- * Limits the bytes that are read from client sockets in one turn, before anything is decoded. libuv reads up to two megabytes
- * from each socket before it looks at the next: with some hundred clients that send at full speed, a turn of the event loop
- * would take seconds (C5).
+ * Limits the bytes read from client sockets per event-loop turn, before anything is decoded. libuv reads up to two
+ * megabytes from each socket before moving on, so a few hundred fast clients could make one turn take seconds (C5).
  */
 export class SocketThrottle {
   #turn = 1;

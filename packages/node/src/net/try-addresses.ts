@@ -6,19 +6,20 @@ import type { HostPort } from "../settings/host-port.js";
 import { listen } from "./listen.js";
 import type { NodeOptions } from "../settings/options.js";
 
-/** Listens there and stops at once. @throws {ListenError} */
+/** Checks that the address can be bound, and releases it again. @throws {ListenError} */
 export async function tryAddress(address: HostPort): Promise<void> {
   const server = createServer();
-  // Whoever connects in this moment must not keep it open.
+  // An open connection would keep `close` from finishing.
   server.on("connection", (socket) => socket.destroy());
   await listen(server, address);
   await new Promise((resolve) => server.close(resolve));
 }
 
 /**
- * To be called before the log is opened. Each opening reads the whole log and begins a segment, and a node that waits for its address
- * is started every few seconds, for days if need be.
- * @throws {ListenError} @throws {WalLockedError} the node runs already, which is why its ports are taken.
+ * Checks both addresses before the log is opened. Opening reads the whole log and starts a new segment, and a
+ * supervisor may restart a node whose address is unavailable every few seconds for days.
+ * @throws {ListenError} if an address cannot be bound.
+ * @throws {WalLockedError} if the ports are taken because this node is already running.
  */
 export async function tryAddresses({ dataDir, listenClient, listenPeer }: NodeOptions): Promise<void> {
   try {

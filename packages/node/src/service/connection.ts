@@ -33,7 +33,7 @@ import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
 import type { WriteAdmission } from "./writes/admission.js";
 
-/** Every client may have this many unread bytes, however far behind the others are. */
+/** Every client may leave this many bytes unread, even when the node's total is over its limit. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionOptions {
@@ -50,7 +50,7 @@ export interface ConnectionOptions {
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
-  /** Returns true while all clients together have so many unread replies that the slow ones get no more. */
+  /** Returns true while the total of unread replies is so high that slow clients are sent no more. */
   readonly isCrowded: () => boolean;
 }
 
@@ -72,7 +72,7 @@ export class ClientState implements Caller, Reader {
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
-  /** Reads are refused at half of the limit, as they are for native clients. */
+  /** True at half the limit of unread bytes. Reads are then refused, as they are for native clients. */
   get isBehind(): boolean {
     const { unsentBytes } = this.#client;
     const { isCrowded, unreadBytesMax } = this.options;
@@ -89,7 +89,7 @@ export class ClientState implements Caller, Reader {
   }
 }
 
-/** Makes a client's requests with the permissions of one login (A2). */
+/** Executes a client's requests with the permissions of one login (A2). */
 export class Connection implements ServiceConnection {
   readonly #options: ConnectionOptions;
   readonly #client: ClientState;
@@ -244,7 +244,7 @@ export class Connection implements ServiceConnection {
     const read = new ClientRead(given, this.#client, this.#login);
     if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
     else {
-      // Even a stale read must show the writes that this member has forwarded and confirmed (C10).
+      // Even a serializable read must reflect the writes that this member has already acknowledged (C10).
       forwarder.answered.whenApplied(
         expiresAtMs,
         () => readPath.serve(read, this.#client, beganMs, expiresAtMs),
@@ -268,12 +268,12 @@ export class Connection implements ServiceConnection {
   }
 }
 
-/** Adds the client's permissions and share to a protocol's read. */
+/** Wraps a protocol's read with authorization and with the accounting of the client's share. */
 class ClientRead<Result> implements PathRead<Result> {
   readonly linearizable: boolean;
   readonly isLarge: boolean;
   readonly subject = null;
-  /** Only the adapter of a `LentRead` takes the context. */
+  /** Only `adaptLentRead` uses the `context` argument. */
   readonly #read: Read<Result> & { run(data: ServingData, context: ReadContext): Result | Promise<Result> };
   readonly #client: ClientState;
   readonly #login: Login;

@@ -21,13 +21,13 @@ export interface NodeServiceOptions extends ConnectionOptions {
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
-  /** What serves; null while the cluster has not formed, and once this node is broken (W1). */
+  /** Returns null before the cluster has formed and after this node has failed (W1). */
   readonly serving: () => Serving | null;
   readonly status: (hash: boolean | number) => Promise<NodeStatus>;
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Lends this node to another protocol. */
+/** The implementation of `Service` that the node gives to each protocol. */
 export class NodeService implements Service {
   readonly options: NodeOptions;
   readonly limits: Limits;
@@ -64,7 +64,7 @@ export class NodeService implements Service {
     const leader = this.#parts.serving()?.group.leader ?? null;
     const serverId = leader === null ? null : this.#parts.formation.serverIdOf(leader.name);
     if (leader === null || serverId === null) return null;
-    // This is asked at every tick, and a spread with a further field costs V8 some 15 µs.
+    // This getter runs at every tick, and a spread with an extra field would cost V8 about 15 µs.
     return { name: leader.name, address: leader.address, term: leader.term, serverId };
   }
 
@@ -111,7 +111,7 @@ export class NodeService implements Service {
     this.#parts.onFailed(error);
   }
 
-  /** Resolves with false if this node does not apply in time the writes that it has answered (C10). */
+  /** Waits until this node has applied the writes that it has acknowledged. Resolves with false on timeout (C10). */
   #hasAnsweredWrites(): Promise<boolean> {
     const { forwarder, requestTimeoutMs } = this.#parts;
     return new Promise((resolve) => {

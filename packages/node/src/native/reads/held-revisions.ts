@@ -1,36 +1,37 @@
 import type { HeldRevision, RangeList, RangeQuery, Store } from "@raftkv/store";
 import { performance } from "@raftkv/protocol/timers";
 
-/** How long a client may take with one page before it asks for the next one. */
+/** A hold is released if the client does not request the next page within this time. */
 const IDLE_MS = 60_000;
-/** One that reads the same revision again and again must not keep the history behind it for good. */
+/** The maximum lifetime of a hold, so that a client that keeps rereading a revision cannot pin history forever. */
 const HELD_MS = 24 * 60 * 60 * 1_000;
-/** Revisions of one client (C7). */
+/** The maximum number of revisions held per client (C7). */
 const REVISIONS_MAX = 16;
-/** How often it is looked who has gone on. */
+/** The interval between checks for expired holds. */
 const LOOK_MS = 1_000;
 
 interface Hold {
   readonly held: HeldRevision;
   readonly sinceMs: number;
-  /** Pages that are being read. */
+  /** The number of page reads in progress. */
   reading: number;
-  /** When the last one was. */
+  /** The time when the last page read finished. */
   readMs: number;
 }
 
 /**
- * Revisions that clients read by name. Whoever reads a large range asks for one page after the other, all at the revision of the first: an export may take
- * hours, and history is compacted meanwhile. So what stands there is held for that client, as long as it goes on and is connected. To others it is compacted (S8).
+ * Protects the revisions that clients are paging through from compaction. All pages of a range are read at the first
+ * page's revision, and an export can take hours. The revision therefore stays readable for that client while it stays
+ * connected and keeps reading. Other clients see the revision as compacted (S8).
  */
 export class HeldRevisions<Owner extends object> {
-  /** By revision; what was asked for last stands last. */
+  /** Each client's holds by revision, least recently used first. */
   readonly #holds = new Map<Owner, Map<number, Hold>>();
-  /** That they all are of; null: there are none. A snapshot may take its place (S10). */
+  /** The store that all holds belong to, or null if there are none. A snapshot can replace the store (S10). */
   #store: Pick<Store, "hold"> | null = null;
   #lookAtMs = 0;
 
-  /** @throws what `Store.rangeList` does, of a revision that is not held for this client. */
+  /** @throws the errors of `Store.rangeList`, unless the revision is already held for this client. */
   async rangeList(
     owner: Owner,
     store: Pick<Store, "hold">,
@@ -49,8 +50,8 @@ export class HeldRevisions<Owner extends object> {
   }
 
   /**
-   * Lets go of what nobody goes on with, and of everything where the disk has no room to spare: who compacts history then wants its room (W12). What is being read
-   * is read to the end of its page in any case.
+   * Releases expired holds. If the disk is nearly full it releases all holds, so that compaction can free space (W12).
+   * A page that is being read still completes.
    */
   tick(nowMs: number, hasSpare: boolean): void {
     if (nowMs < this.#lookAtMs) return;
@@ -60,11 +61,10 @@ export class HeldRevisions<Owner extends object> {
       for (const [revision, { reading, readMs, sinceMs }] of holds)
         if (nowMs - sinceMs >= HELD_MS || (reading === 0 && nowMs - readMs >= IDLE_MS))
           this.#release(owner, revision);
-    // It may be closed by now, and has much in memory.
+    // Drops the reference, because a store that has been replaced would keep a lot of memory alive.
     if (this.#holds.size === 0) this.#store = null;
   }
 
-  /** It is gone. */
   disconnected(owner: Owner): void {
     for (const { held } of this.#holds.get(owner)?.values() ?? []) held.release();
     this.#holds.delete(owner);

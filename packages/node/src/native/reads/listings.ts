@@ -1,4 +1,4 @@
-// Builds the replies about streams and about keys that expire.
+// Builds the replies about streams and expiring keys.
 import type { DueKey } from "@raftkv/fsm";
 import { Op, expiryListReply, streamInfoReply, streamListReply } from "@raftkv/protocol";
 import type { ExpiryListRequest, StreamInfoRequest, StreamListRequest, WireReply } from "@raftkv/protocol";
@@ -10,7 +10,7 @@ import type { ServingData } from "../../group/serving.js";
 import { TOO_LATE } from "../../service/reads/read-path.js";
 import type { ReadContext } from "../../service/reads/read-path.js";
 
-/** Streams or keys in one reply. */
+/** The maximum number of streams or keys in one reply. */
 const PAGE_MAX = 1_000;
 const PAGE_BYTES_MAX = 1024 * 1024;
 const DUE_BYTES = 8;
@@ -50,7 +50,7 @@ export async function listingReply(
   }
 }
 
-/** A page is named by its first key's due time and that key. */
+/** Returns one page of expiring keys. A page's cursor is the due time of its first key, followed by that key. */
 async function expiryPage(
   { requestId, after }: ExpiryListRequest,
   { group, machine }: ServingData,
@@ -60,10 +60,10 @@ async function expiryPage(
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
   let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
-  // The name of the next page holds a key, so the search goes on to one that the user may read (A3).
+  // The next page's cursor contains a key, so the scan continues until it finds one that the user may read (A3).
   while (from !== undefined && keys.length <= PAGE_MAX) {
     if (!context.isWanted()) return TOO_LATE;
-    // Each round reads a later state, and is judged by the users of that one (A2).
+    // Each iteration reads a newer state, so it looks up the permissions again (A2).
     const rights = rightsOf(login, machine.users);
     if (rights === null) return NO_LOGIN;
     const found: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;

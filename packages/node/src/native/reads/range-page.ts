@@ -1,10 +1,10 @@
 import type { Limits, RangeRequest } from "@raftkv/protocol";
 import type { RangeQuery } from "@raftkv/store";
 
-/** Keys and values in one reply; a client pages on from there. */
+/** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 export const RANGE_REPLY_BYTES = 1024 * 1024;
 
-/** One page of what was asked for. A bound of 0 is none. */
+/** Builds the store query for one page of a range request. In the request, 0 means that a bound is not set. */
 export function queryOf(request: RangeRequest, limits: Limits): RangeQuery {
   const { countOnly, keysOnly, limit, minCreateRevision, minModRevision, order, range } = request;
   const { maxCreateRevision, maxModRevision, revision } = request;

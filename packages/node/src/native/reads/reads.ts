@@ -41,7 +41,7 @@ import { RANGE_REPLY_BYTES, queryOf } from "./range-page.js";
 export type ReadOperation =
   | GetRequest
   | RangeRequest
-  /** Only a transaction that writes nothing is a read. */
+  /** Only a read-only transaction. */
   | TxnRequest
   | LeaseTimeToLiveRequest
   | LeaseListRequest
@@ -152,7 +152,7 @@ class NativeRead implements PathRead<Answer> {
   readonly #reads: Reads;
   readonly #request: ReadOperation;
   readonly #requester: Requester;
-  /** The size of a get's value, which is cheaper to note than to measure in the reply. */
+  /** The size of a get's value. Recording it here is cheaper than measuring the reply. */
   #valueBytes = 0;
 
   constructor(reads: Reads, request: ReadOperation, requester: Requester) {

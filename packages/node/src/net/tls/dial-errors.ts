@@ -4,7 +4,7 @@ import type { TlsFault } from "@raftkv/protocol";
 
 const ALL_OR_NONE = "all members need --peer-cert-file, or none";
 
-/** Why a member cannot be dialled, for the log. @param isSecure it was dialled over TLS. */
+/** Describes a failure to connect to a member, for the log. `isSecure` is true if the attempt used TLS. */
 export function whyNotDialled(error: Error, isSecure: boolean): string {
   const fault = tlsFaultOf(error);
   if (fault !== null) return inWords(fault);
@@ -16,13 +16,13 @@ export function whyNotDialled(error: Error, isSecure: boolean): string {
     : `${error.message}: it may speak TLS only, and ${ALL_OR_NONE}`;
 }
 
-/** The same where whoever is there answered, and did not take the connection for the peer protocol. */
+/** Describes an HTTP response that rejected the upgrade to the peer protocol, for the log. */
 export function refusalOf({ statusCode = 0, statusMessage = "" }: IncomingMessage): string {
   const fault = tlsFaultOfAnswer(statusCode, statusMessage);
   return fault === null ? `what is there answers HTTP ${statusCode}, and is no peer address` : inWords(fault);
 }
 
-/** With what helps, in words for whoever runs the nodes. */
+/** Describes a TLS fault and how the operator can fix it. */
 function inWords({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":

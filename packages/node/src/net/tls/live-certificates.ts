@@ -9,30 +9,27 @@ import type { NodeOptions } from "../../settings/options.js";
 import { expiryOf, readCertificates, remarksOn } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 
-/** What another member is dialled with, under the names that `tls.connect` has for it. */
+/** The `tls.connect` options for connecting to another member. */
 export interface MemberDial {
   readonly secureContext: SecureContext;
   readonly rejectUnauthorized: true;
 }
 
-/**
- * The certificates of one address as their files have them: renewed ones are taken over while the node runs, for all
- * connections that are made from then on.
- */
+/** Holds the certificates of one address and reloads them when their files change. New connections use the new ones. */
 export class LiveCertificates {
   readonly #files: CertificateFiles;
-  /** Where others are told to connect. */
+  /** The host that clients or peers connect to, which the certificate should cover. */
   readonly #advertisedHost: string;
   readonly #checkMs: number;
   readonly #logger: Logger;
   #certificates: Certificates;
   #server: Server | null = null;
-  /** How the files looked when they were read last. */
+  /** The files' fingerprint when they were last loaded. */
   #read: string;
-  /** How they looked when they were looked at last. */
+  /** The files' fingerprint at the last check. */
   #seen: string;
   #lookedAtMs = 0;
-  /** What was told, and still holds. */
+  /** The warnings that have been logged and still apply. */
   #remarks: readonly string[] = [];
 
   private constructor(files: CertificateFiles, advertisedHost: string, checkMs: number, logger: Logger) {
@@ -46,51 +43,51 @@ export class LiveCertificates {
     this.#remark();
   }
 
-  /** Of the client address; null: it has none. @throws {ConfigurationError} a file cannot be used any more. */
+  /** Returns null if the client address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofClientAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
     const { advertiseClient, certCheckMs, clientCertificates: files, listenClient } = options;
     warnOfOpenDoor("clients", files, listenClient, logger);
     return files === null ? null : new LiveCertificates(files, advertiseClient.host, certCheckMs, logger);
   }
 
-  /** Of the peer address, likewise. */
+  /** Returns null if the peer address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofPeerAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
     const { advertisePeer, certCheckMs, listenPeer, peerCertificates: files } = options;
     warnOfOpenDoor("members", files, listenPeer, logger);
     return files === null ? null : new LiveCertificates(files, advertisePeer.host, certCheckMs, logger);
   }
 
-  /** Of the certificate that is shown now, in milliseconds since 1970. */
+  /** The current certificate's expiry time, in milliseconds since 1970. */
   get expiresAtMs(): number {
     return expiryOf(this.#certificates.certificate);
   }
 
-  /** Whether whoever connects must show a certificate. */
+  /** Whether incoming connections must present a certificate. */
   get areWanted(): boolean {
     return this.#files.ca !== null;
   }
 
   get memberDial(): MemberDial {
-    // Said in any case: the variable NODE_TLS_REJECT_UNAUTHORIZED is not to decide this.
+    // `rejectUnauthorized` is explicit so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn verification off.
     return { secureContext: this.#certificates.context, rejectUnauthorized: true };
   }
 
-  /** The one server of this address. */
+  /** Creates the address's server. Call this only once, because renewals update only the latest server. */
   createServer(options: ServerOptions): Server {
     const { contextOptions } = this.#certificates;
-    // Those whose certificate it does not trust Node.js would cut without a word. So they come as far as the door, which tells
-    // them why and lets them do nothing.
+    // Node.js would silently drop a connection with an untrusted certificate. ConnectionGate rejects it instead, with
+    // an explanation.
     const judging = { requestCert: this.areWanted, rejectUnauthorized: false };
     this.#server = createServer({ ...options, ...contextOptions, ...judging });
     return this.#server;
   }
 
-  /** To be called now and then: looks at the files when it is time. */
+  /** Checks the files for changes, at most once per `checkMs`. Call this periodically. */
   look(nowMs: number): void {
     if (nowMs - this.#lookedAtMs < this.#checkMs) return;
     this.#lookedAtMs = nowMs;
     const looks = looksOf(this.#files);
-    // They are written one after the other: what has changed just now may be half of a renewal.
+    // A renewal writes several files, so they are reloaded only after they were unchanged for one interval.
     const isSettled = looks === this.#seen;
     this.#seen = looks;
     if (isSettled && looks !== this.#read) this.#renew(looks);
@@ -114,7 +111,7 @@ export class LiveCertificates {
     this.#logger.info({ path, validTo }, `the certificate for ${who} is renewed, and valid until ${validTo}`);
   }
 
-  /** Tells each once, also of a certificate that expires while the node runs. */
+  /** Logs each new warning once, for example when the certificate expires while the node runs. */
   #remark(): void {
     const remarks = remarksOn(this.#files, this.#certificates, this.#advertisedHost);
     for (const remark of remarks)
@@ -123,7 +120,7 @@ export class LiveCertificates {
   }
 }
 
-/** At every start: a misspelt variable is no error, and would leave an address open without a word. */
+/** Warns at every start about an unprotected address, which a misspelled environment variable could cause silently. */
 function warnOfOpenDoor(
   who: CertificateFiles["who"],
   files: CertificateFiles | null,
@@ -136,7 +133,7 @@ function warnOfOpenDoor(
   logger.warn({ address }, `${who} come to ${address} ${how}: nobody is kept out`);
 }
 
-/** Any other text once one of the files was written, replaced or removed, or may be read again. */
+/** Returns a fingerprint that changes when any of the files is written, replaced, removed or has its mode changed. */
 function looksOf({ ca, cert, key }: CertificateFiles): string {
   return [cert, key, ...(ca === null ? [] : [ca])].map(({ path }) => lookOf(path)).join();
 }

@@ -4,12 +4,12 @@ import { tlsFaultOf } from "@raftkv/protocol";
 import { isForServers } from "../../settings/certificates.js";
 import type { CertificateFiles } from "../../settings/certificates.js";
 
-/** The first byte of what a client sends to begin with TLS. */
+/** The first byte of a TLS handshake. */
 const TLS_HANDSHAKE = 0x16;
 
 /**
- * Whether a connection over TLS is the one that came as `below`. Node.js has a socket for each, and nothing public that leads from the one to
- * the other; the ends of a connection are of no other one.
+ * Returns true if the TLS socket `secure` wraps the TCP socket `below`. Node.js has no public link between the two, so
+ * this compares their endpoints, which identify a connection.
  */
 export function isOver(below: Socket, secure: Socket): boolean {
   return (
@@ -19,25 +19,25 @@ export function isOver(below: Socket, secure: Socket): boolean {
   );
 }
 
-/** Why one that must show a certificate of the CA is not let in; null when it has. */
+/** Returns why the socket's certificate is not acceptable, or null if it is. */
 export function certificateFault(socket: Socket, who: CertificateFiles["who"]): string | null {
-  // `authorized` alone is not enough: Node.js says so of a session that is resumed even if no certificate was ever shown.
+  // `authorized` is not enough: Node.js sets it for a resumed session even if no certificate was ever presented.
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
   if (certificate === undefined) return "none was shown";
   const { authorizationError, authorized } = socket as TLSSocket;
   if (!authorized) return String(authorizationError);
-  // The CA may be that of the clients too, and a client is no member.
+  // The same CA may also sign client certificates, which must not be accepted from members.
   return who === "members" && !isForServers(certificate) ? "it is for clients alone" : null;
 }
 
-/** How it went wrong with one that connected, for the log. */
+/** A failed TLS handshake on an incoming connection, described for the log. */
 export interface HandshakeFailure {
-  /** One of a few. */
+  /** The key for rate-limiting the log line, from a small fixed set. */
   readonly kind: string;
   readonly why: string;
 }
 
-/** Null when the error is none of TLS. */
+/** Returns null if the error is not a TLS error. */
 export function handshakeFailure(error: NodeJS.ErrnoException): HandshakeFailure | null {
   const { code = "", message } = error;
   if (!/^ERR_(?:SSL|TLS)_/.test(code)) return null;
@@ -52,7 +52,7 @@ export function handshakeFailure(error: NodeJS.ErrnoException): HandshakeFailure
   return { kind, why: `${kind}: ${what}` };
 }
 
-/** Whether what could not be read as HTTP was the beginning of TLS. */
+/** Returns true if the bytes that failed to parse as HTTP are the start of a TLS handshake. */
 export function isTlsHandshake(error: Error): boolean {
   return (error as { readonly rawPacket?: Uint8Array }).rawPacket?.[0] === TLS_HANDSHAKE;
 }

@@ -5,7 +5,7 @@ import { unavailable } from "../../base/refusals.js";
 const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 interface Waiting {
-  /** This is 0 if only the writes from before the start are waited for. */
+  /** The log index to wait for, or 0 to wait only for the writes from before this process started. */
   readonly index: number;
   readonly expiresAtMs: number;
   readonly onApplied: () => void;
@@ -13,8 +13,9 @@ interface Waiting {
 }
 
 /**
- * How far the writes reach that this node has answered. The leader's answer mostly comes before this node has applied the write. Whatever
- * shows this node's own state waits here for the rest, so that a client never finds its write undone at the member that confirmed it (C10).
+ * Tracks the latest write that this node has acknowledged. The leader's reply usually arrives before this node has
+ * applied the write. Reads of local state wait here, so that a client always sees its write on the member that
+ * acknowledged it (C10).
  */
 export class AnsweredWrites {
   readonly #serving: () => ServingGroup | null;
@@ -26,7 +27,7 @@ export class AnsweredWrites {
     this.#serving = serving;
   }
 
-  /** The highest revision in an answer. */
+  /** The highest revision that this node has acknowledged. */
   get revision(): number {
     return this.#revision;
   }
@@ -36,7 +37,10 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /** Calls `onApplied` when all that is answered by now is applied here, or no leader is known. Calls `onLate` if the time is over first. */
+  /**
+   * Calls `onApplied` once every write acknowledged so far is applied here, or no leader is known. Calls `onLate`
+   * instead if the deadline passes first.
+   */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();
@@ -47,8 +51,9 @@ export class AnsweredWrites {
   }
 
   /**
-   * Null if this node has applied all that it may have answered before its start, or knows no leader. Otherwise the promise gives null
-   * once that holds, or a refusal when the time is over. A watch that began earlier would get old writes as new events.
+   * Waits until this node has applied every write that it may have acknowledged before it restarted, or knows no
+   * leader. A watch started earlier would deliver old writes as new events. Returns null if no wait is needed.
+   * Otherwise the promise resolves with null, or with a refusal at the deadline.
    */
   replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
     if (this.#mayShow(0)) return null;
@@ -59,7 +64,7 @@ export class AnsweredWrites {
     });
   }
 
-  /** Ends the waits that are over. `nowMs` is left out when only the applied index has changed. */
+  /** Completes the waits that are satisfied or have expired. Omit `nowMs` if only the applied index has changed. */
   look(nowMs = -Infinity): void {
     if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;
@@ -74,9 +79,10 @@ export class AnsweredWrites {
   #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
-    // A restart forgets what was answered and returns the store to its checkpoint (S3). Any write of this run lies behind all that.
+    // A restart forgets the acknowledged writes and resets the store to its checkpoint (S3). The first read index
+    // covers those writes, and so does the index of any write since the restart.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
-    // A member that is cut off still answers from what it has.
+    // A member without a leader still serves its local state.
     return needed <= group.appliedIndex || group.leader === null;
   }
 }

@@ -10,16 +10,16 @@ import type { Permitted } from "../../pace/byte-budget.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { WriteAnswer } from "../service.js";
 
-/** The client behind a call. */
+/** The client that made a call. */
 export interface Caller {
   readonly closed: boolean;
-  /** The write has its permit, and may go to the leader. */
+  /** Called when the write has been admitted and may be sent to the leader. */
   permitted(call: WriteCall): void;
-  /** One of its calls has its answer. */
+  /** Called when one of the client's calls has been answered. */
   ended(): void;
 }
 
-/** The envelope of a write that a member passes on; `place` is in that member's session. */
+/** Returns the envelope of a forwarded write. `place` is the write's position in the forwarding member's session. */
 export function forwardedEnvelope(user: number, place: Envelope = NO_SESSION): Envelope {
   if (user === 0) return place;
   const { session, number, answeredBelow, predecessor } = place;
@@ -28,22 +28,22 @@ export function forwardedEnvelope(user: number, place: Envelope = NO_SESSION): E
 
 interface CallOrigin {
   readonly caller: Caller;
-  /** The number of the user who asks; absent or 0 for none. */
+  /** The user's number. Absent or 0 for an anonymous client. */
   readonly user?: number;
   readonly expiresAtMs: number;
 }
 
-/** Something that only the leader does, from the moment when this node takes it to its answer. Many copies of it may be sent. */
+/** A call that only the leader can execute. This node may send several copies of it before it gets an answer. */
 abstract class LeaderCall {
   readonly caller: Caller;
   readonly user: number;
-  /** Monotonic milliseconds after which nobody waits for it. */
+  /** The deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
-  /** The id of the copy that is under way, the member that it was sent to, and the term in which that member led. */
+  /** The id of the copy in flight, the leader that it was sent to, and that leader's term. */
   id = 0;
   sentTo = "";
   term = 0;
-  /** An earlier copy was not refused, so it may take effect whatever is said of the later ones (C1). */
+  /** True if an earlier copy may have taken effect, whatever happens to later copies (C1). */
   mayBeDone = false;
 
   constructor({ caller, user = 0, expiresAtMs }: CallOrigin) {
@@ -62,15 +62,15 @@ interface WriteAccount {
   readonly beganMs: number;
 }
 
-/** A command on its way to the leader. It holds its permit at this node, wherever the leader is (C2). */
+/** A write to forward to the leader. It counts against this node's write budget, wherever the leader is (C2). */
 export class WriteCall extends LeaderCall implements Permitted {
   command: Command;
-  /** The command's size as it is forwarded, with its user and without a session. */
+  /** The encoded size of the forwarded command, including its user but not its session. */
   readonly commandBytes: number;
   readonly bytes: number;
   readonly needsLeader = false;
   permitted = false;
-  /** Its session and its number there, which all of its copies share (F3). Both are 0 at first. */
+  /** The session and sequence number that all copies of the write share (F3). Both are 0 until assigned. */
   session = 0;
   number = 0;
   readonly #answer: WriteAnswer;
@@ -85,7 +85,7 @@ export class WriteCall extends LeaderCall implements Permitted {
     this.#account = from.account ?? null;
   }
 
-  /** Only these two commands are harmless when they are executed twice. */
+  /** False for the only two commands that are safe to execute twice. */
   get needsSession(): boolean {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
   }
@@ -115,7 +115,7 @@ export class RequestCall extends LeaderCall {
     this.#onReply = from.onReply;
   }
 
-  /** No session guards such a request, so it is sent again only when it was refused. */
+  /** A membership request has no session to deduplicate it, so it is resent only after an explicit refusal. */
   get changesMembers(): boolean {
     return this.request[1] === Op.memberChange || this.request[1] === Op.leaderTransfer;
   }
@@ -130,12 +130,12 @@ export class RequestCall extends LeaderCall {
   }
 }
 
-/** A reply as a client would read it. */
+/** Encodes and decodes a reply, which gives it the form that a client would see. */
 export function decodedReply(reply: WireReply): Reply {
   return encodeReplies([reply], Infinity).flatMap(repliesIn)[0] as Reply;
 }
 
-/** @throws {ProtocolError} it is no frame of replies (C6). */
+/** Decodes a frame of replies. @throws {ProtocolError} if the frame is of another kind (C6). */
 export function repliesIn(bytes: Buffer): readonly Reply[] {
   const frame = decodeNodeFrame(bytes);
   if (frame.kind === "replies") return frame.replies;

@@ -4,10 +4,10 @@ import type { ForwardCalls, PackedFrame } from "@raftkv/protocol";
 import { RequestCall, WriteCall, forwardedEnvelope } from "./call.js";
 import type { Call } from "./call.js";
 
-/** Four varints stand in front of each command. */
+/** Each command is preceded by four varints. */
 const HEAD_BYTES_MAX = 4 * 8;
 
-/** Encodes calls that have their ids. The numbers of the writes among them are of the session in `head`. */
+/** Encodes calls that have been assigned ids. The writes' sequence numbers belong to the session in `head`. */
 export function callsFrame(
   calls: readonly Call[],
   head: Omit<ForwardCalls, "writes" | "requests" | "users">,
@@ -32,13 +32,13 @@ export function callsFrame(
     encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
     writer.at += call.commandBytes;
   }
-  // Node.js 20 makes new hidden classes for each literal that adds to a spread, which took a twentieth of a follower's time.
+  // Spreading `head` would create a hidden class on every call in Node.js 20, at 5 % of a follower's CPU time.
   const { answeredBelow, hasLightClients, session } = head;
   const written = writes.subarray(0, writer.at);
   return encodeForwardCalls({ hasLightClients, session, answeredBelow, writes: written, requests, users });
 }
 
-/** The request as a frame of the client protocol, under the id of this copy and with the time that it has left. */
+/** Encodes the request as a native frame, with this copy's id and its remaining time. */
 export function requestFrame(call: RequestCall, nowMs: number): PackedFrame {
   const [, op, , ...fields] = call.request;
   return encodeRequests([[call.id, op, leftMs(call, nowMs), ...fields]]);

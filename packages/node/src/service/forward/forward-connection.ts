@@ -12,17 +12,17 @@ import { forwardedEnvelope } from "./call.js";
 import { ForwardHandler } from "./forward-handler.js";
 import type { ForwardingMember, ForwardHandlerOptions } from "./forward-handler.js";
 
-/** Results leave once they take so many bytes, so that a frame stays far below what a member takes. */
+/** Results are flushed at this size, which keeps a frame well below a member's frame limit. */
 const FRAME_BYTES = 1024 * 1024;
 const NO_RESULTS = Buffer.alloc(0);
 
 export interface ForwardConnectionOptions extends ForwardHandlerOptions {
   readonly throttle: RequestThrottle;
-  /** Asks for one `flush()` by the end of this turn. */
+  /** Schedules one call of `flush()` before the end of this event-loop turn. */
   readonly onAnswers: (member: ForwardConnection) => void;
 }
 
-/** One connection of the lane `forward` at the leader: it decodes the calls, and sends the answers of a turn as one frame. */
+/** The leader's end of a `forward` connection. It decodes calls, and sends each turn's results as one frame. */
 export class ForwardConnection implements ForwardingMember {
   readonly #options: ForwardConnectionOptions;
   readonly #back: ReplyChannel;
@@ -31,7 +31,7 @@ export class ForwardConnection implements ForwardingMember {
     (message) => new ProtocolError(`the forwarded writes are none: ${message}`),
   );
   #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
-  /** Counts the bytes of `#results`. */
+  /** Measures the encoded size of `#results`. */
   readonly #counter = new ByteWriter(null, 0);
   #replies: WireReply[] = [];
 
@@ -45,7 +45,9 @@ export class ForwardConnection implements ForwardingMember {
     return this.#back.closed;
   }
 
-  /** @throws {ProtocolError | CommandFormatError} the connection must be cut (C6). */
+  /**
+   * @throws {ProtocolError | CommandFormatError} if the frame is malformed. The caller must close the connection (C6).
+   */
   received(bytes: Buffer): void {
     const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();
@@ -99,7 +101,7 @@ export class ForwardConnection implements ForwardingMember {
     this.#replies = [];
   }
 
-  /** Null, and the write is refused, when a member of a newer version has sent what this one does not know. */
+  /** Decodes a command. If it has a newer format than this version knows, refuses the write and returns null. */
   #decoded(id: number, bytes: Uint8Array): DecodedCommand | null {
     try {
       return decode(bytes);

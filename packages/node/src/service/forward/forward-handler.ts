@@ -12,7 +12,7 @@ import type { LogProposal } from "../../group/writes/log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 
-/** A leader proposes these of its own accord. */
+/** Only the leader itself proposes these commands, so they are never accepted from another member. */
 const LEADERS_OWN: ReadonlySet<Command["kind"]> = new Set([
   "clock",
   "settingsChange",
@@ -27,7 +27,7 @@ export const NOT_FORWARDED: RequestRefusal = {
   message: "this operation is not passed to the leader",
 };
 
-/** The member whose calls the leader answers; it may be the leader itself. */
+/** The member that sent the calls and receives the answers. It can be the leader itself. */
 export interface ForwardingMember {
   readonly closed: boolean;
   result(id: number, result: CommandResult, index: number): void;
@@ -37,14 +37,17 @@ export interface ForwardingMember {
 
 export interface ForwardHandlerOptions {
   readonly admission: Pick<WriteAdmission, "admit">;
-  /** Serves a frame of native requests in the name of a user. @throws {ProtocolError} the frame is malformed (C6). */
+  /** Serves a frame of native requests on behalf of a user. @throws {ProtocolError} if the frame is malformed (C6). */
   readonly serveRequests: (frame: Buffer, member: ForwardingMember, user: number) => void;
-  /** Null while the cluster has not formed, and once this node is broken. */
+  /** Returns null before the cluster has formed and after this node has failed. */
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
 }
 
-/** Carries out the calls of one member. A node that does not lead refuses them, and never passes them on. */
+/**
+ * Executes the calls forwarded by one member. A node that is not the leader refuses them rather than forward them
+ * again.
+ */
 export class ForwardHandler {
   readonly #options: ForwardHandlerOptions;
   readonly #member: ForwardingMember;

@@ -14,11 +14,11 @@ import { ForwardHandler } from "./forward-handler.js";
 import type { ForwardHandlerOptions } from "./forward-handler.js";
 import { OwnSession } from "./own-session.js";
 
-/** Nothing keeps the session alive but writes: one that has expired is replaced when the next write finds that out. */
+/** Only writes keep the session alive. If it expires, the next write detects that and opens a new one. */
 const SESSION_TTL_MS = 30_000;
-/** A frame takes no more writes once it has so many bytes. */
+/** A frame is closed once its writes reach this size. */
 const FRAME_BYTES = 1024 * 1024;
-/** How often all calls are looked at for those that nobody waits for any more. */
+/** The interval between scans for expired calls. */
 const EXPIRY_INTERVAL_MS = 50;
 
 const NO_LEADER = unavailable("no leader is known");
@@ -42,17 +42,18 @@ export interface ForwarderOptions extends ForwardHandlerOptions {
 }
 
 /**
- * Takes calls to whichever member leads, this one included, until each has an answer or its time is over. A call whose way broke or whose
- * leader changed is sent again, a write under the same number of this node's session, so it takes effect once (F3). A write ends with
- * OUTCOME_UNKNOWN unless it has a result or every copy of it was refused (C1).
+ * Sends calls to the current leader, which may be this node, and retries each until it is answered or expires. A call
+ * is resent when the connection drops or the leader changes. A resent write keeps its sequence number in this node's
+ * session, so it takes effect once (F3). A write without a result fails with OUTCOME_UNKNOWN unless every copy was
+ * refused (C1).
  */
 export class Forwarder {
   readonly answered: AnsweredWrites;
   readonly #options: ForwarderOptions;
   readonly #ownHandler: ForwardHandler;
-  /** Calls that leave as soon as there is a way. */
+  /** The calls to send as soon as the leader is reachable. */
   #waiting: Call[] = [];
-  /** Calls that were refused for now, and wait for the next tick or leader. */
+  /** The calls that were refused temporarily. They are retried at the next tick or change of leader. */
   #resting: Call[] = [];
   readonly #sent = new ByNumber<Call>();
   #lastId = 0;
@@ -75,19 +76,19 @@ export class Forwarder {
     });
   }
 
-  /** Calls that have left and have no answer. */
+  /** The number of calls that have been sent but not answered. */
   get underWay(): number {
     return this.#sent.size;
   }
 
-  /** `isLight`: its client stays within its share (C5). */
+  /** `isLight` is true if the call's client is within its share of the node (C5). */
   add(call: Call, isLight: boolean): void {
     if (this.#stopped) {
       call.fail(STOPPING);
       return;
     }
     if (isLight) this.#hasLightClients = true;
-    // At the leader it joins the batch of this very turn.
+    // On the leader, the call joins the current turn's batch immediately.
     if (this.#leads() && this.#isReady(call)) this.#serveHere(call);
     else {
       this.#waiting.push(call);
@@ -95,7 +96,7 @@ export class Forwarder {
     }
   }
 
-  /** Sends what waits at the end of this turn, if there is a way by then. */
+  /** Schedules the waiting calls to be sent at the end of this turn, if the leader is reachable by then. */
   wake(): void {
     if (this.#isFlushWanted || this.#waiting.length === 0) return;
     this.#isFlushWanted = true;
@@ -105,12 +106,12 @@ export class Forwarder {
   leaderChanged(leader: LeaderHint | null): void {
     this.#leader = leader;
     if (leader === null) return;
-    // A change of members, which may well cause the new term, still waits for the answer of the member that took it.
+    // A membership change may itself have caused the new term, so it keeps waiting for the old leader's answer.
     this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
     this.#endRest();
   }
 
-  /** Nothing that was sent to this member will be answered. */
+  /** Handles a lost connection to `member`: the calls sent over it will never be answered. */
   wayLost(member: string): void {
     this.#giveUpCopies((call) => call.sentTo === member);
   }
@@ -123,7 +124,7 @@ export class Forwarder {
     this.#end((call) => call.expiresAtMs <= nowMs, this.#leader === null ? NO_LEADER : NO_WAY);
   }
 
-  /** Ends every call with what is known of it (C4). */
+  /** Fails every pending call, with OUTCOME_UNKNOWN if it may have taken effect (C4). */
   stop(): void {
     this.#stopped = true;
     this.#endRest();
@@ -131,13 +132,13 @@ export class Forwarder {
     this.answered.look(Infinity);
   }
 
-  /** The leader has applied a copy at `index`. */
+  /** Handles the result of a copy that the leader applied at `index`. */
   result(id: number, result: CommandResult, index: number): void {
     const call = this.#sent.take(id);
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // The session keeps no note of this refusal, so it says nothing of the other copies.
+    // The session does not record this refusal, so an earlier copy may still have succeeded.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
       this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
@@ -160,7 +161,7 @@ export class Forwarder {
     if (isToldAtOnce(result)) call.succeed(result);
     else {
       const succeed = (): void => call.succeed(result);
-      // A node that stops shows nothing more, so it need not have the write.
+      // A stopping node serves no more reads, so it can acknowledge a write that it has not applied.
       const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
       this.answered.whenApplied(call.expiresAtMs, succeed, late);
     }
@@ -176,14 +177,17 @@ export class Forwarder {
     else this.#fail(call, refusal);
   }
 
-  /** What the session knew is gone, so only a write of which no copy can have been carried out begins again in another one. */
+  /**
+   * Requeues the write for a new session. `#takeReady` fails it instead if an earlier copy may have taken effect,
+   * because the new session cannot deduplicate it.
+   */
   #sessionExpired(call: WriteCall): void {
     if (this.#session?.id === call.session) this.#session = null;
     this.#waiting.push(call);
     this.wake();
   }
 
-  /** `refusal` is true only if no copy can take effect. */
+  /** Fails the call with `refusal`, or with OUTCOME_UNKNOWN if a copy may have taken effect. */
   #fail(call: Call, refusal: RequestRefusal): void {
     if (call instanceof WriteCall) this.#session?.remove(call);
     call.fail(call.mayBeDone ? UNKNOWN : refusal);
@@ -230,13 +234,13 @@ export class Forwarder {
     }
     const lane = this.#options.laneTo(leader.name);
     if (lane?.isUnknownThere === true) {
-      // What was sent to an earlier leader waits on: a later one may still tell what became of it.
+      // Calls sent to an earlier leader keep waiting, because a later leader may still report their outcome.
       const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
       this.#failWaiting((call) => !call.mayBeDone, unavailable(message));
     } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
   };
 
-  /** Takes the calls that can leave now; those that wait for a session stay. */
+  /** Removes and returns the calls that can be sent now. Writes that need a session stay queued until one is open. */
   #takeReady(nowMs: number): Call[] {
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -257,7 +261,7 @@ export class Forwarder {
     return call.mayBeDone && call instanceof WriteCall && call.session !== this.#session?.id;
   }
 
-  /** Gives a write its number if it needs one; false while there is no session. */
+  /** Assigns a sequence number to a write that needs one. Returns false if no session is open yet. */
   #isReady(call: Call): boolean {
     if (call instanceof RequestCall || !call.needsSession) return true;
     if (this.#session === null) return false;
@@ -270,7 +274,7 @@ export class Forwarder {
     this.#isOpeningSession = true;
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
-      // Its own time may be over while that of the writes is not.
+      // UNAVAILABLE may only mean that this call expired. The waiting writes can have later deadlines.
       if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
@@ -281,7 +285,7 @@ export class Forwarder {
       this.#isOpeningSession = false;
       this.wake();
     };
-    // The session is the member's from its first moment, so that no client can take it (A5).
+    // The session is owned by the member user from the start, so that no client can take it over (A5).
     const user = this.#waiting.some((call) => call.user !== 0) ? MEMBER_USER : 0;
     const from = {
       user,
@@ -336,15 +340,18 @@ export class Forwarder {
 }
 
 /**
- * The session keeps no note of OVERLOADED, so that says nothing of the other copies. And a session that has too many unconfirmed results
- * is this node's matter, not the client's: it has room again soon.
+ * Returns true if an OVERLOADED result should be retried. The session does not record that result, so an earlier copy
+ * may have succeeded. A session with too many unconfirmed results is this node's problem, and soon resolves itself.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
   if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;
   return mayBeDone || "sessionResultsMax" in result.facts || "allResultsMax" in result.facts;
 }
 
-/** Other results are of leases, the floor or alarms, which are looked up without a read: so they are told once they are applied here. */
+/**
+ * Returns true if the result can be acknowledged before this node has applied it. Other results change leases, the
+ * compaction floor or alarms, which clients look up without going through the read path.
+ */
 function isToldAtOnce({ kind }: CommandResult): boolean {
   return (
     kind === "put" ||
@@ -360,7 +367,7 @@ function isRepeatable(call: Call): boolean {
   return call instanceof WriteCall || !call.changesMembers;
 }
 
-/** Whether its client must be told when nobody knows what became of it. */
+/** Returns true if the call has side effects, so that an unknown outcome must be reported to the client. */
 function changesSomething(call: Call): boolean {
   return call instanceof WriteCall ? call.needsSession : call.changesMembers;
 }

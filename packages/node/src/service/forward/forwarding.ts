@@ -9,17 +9,17 @@ import { repliesIn } from "./call.js";
 import { Forwarder } from "./forwarder.js";
 import type { ForwarderOptions } from "./forwarder.js";
 
-/** A node that stops looks so often, so many times, whether the leader has answered all that it passed on. */
+/** The interval and number of polls with which a stopping node waits for its forwarded calls. */
 const DRAIN_LOOK_MS = 10;
 const DRAIN_LOOKS = 100;
 
 export interface ForwardingOptions extends ForwarderOptions {
   readonly throttle: RequestThrottle;
-  /** The answers of a frame were given to their clients. */
+  /** Called after the answers in a frame have been passed to their clients. */
   readonly onAnswered: () => void;
 }
 
-/** Joins the lane `forward` to this node, which passes calls to the leader and takes those of the others when it leads. */
+/** Handles both ends of the `forward` lane: this node's calls to the leader, and other members' calls to this node. */
 export class Forwarding implements ForwardEnds {
   readonly forwarder: Forwarder;
   readonly #options: ForwardingOptions;
@@ -64,19 +64,19 @@ export class Forwarding implements ForwardEnds {
     this.forwarder.wayLost(member);
   }
 
-  /** A batch is applied: its results leave now, and whoever waited for it goes on. */
+  /** Called after a batch is applied. Sends the batch's results, and resumes the reads that waited for it. */
   applied(): void {
     this.#flush();
     this.forwarder.answered.look();
   }
 
-  /** Waits a moment for the leader's answers, so that a clean stop leaves few writes with an unknown fate. */
+  /** Waits briefly for the leader's answers, so that a clean shutdown leaves few writes with an unknown outcome. */
   async drain(): Promise<void> {
     for (let looks = 0; looks < DRAIN_LOOKS && this.forwarder.underWay > 0; looks += 1)
       await delay(DRAIN_LOOK_MS);
   }
 
-  /** Ends this node's calls, and sends the last answers to those of the others. */
+  /** Fails this node's pending calls, and sends the remaining answers to other members. */
   stop(): void {
     this.forwarder.stop();
     this.#flush();

@@ -1,7 +1,7 @@
 import { ByNumber } from "@raftkv/protocol";
 import type { WriteCall } from "./call.js";
 
-/** The session in which this node has the writes of its clients carried out, so that each takes effect once (F3). */
+/** The session in which this node forwards its clients' writes, so that each takes effect only once (F3). */
 export class OwnSession {
   readonly id: number;
   readonly #open = new ByNumber<WriteCall>();
@@ -12,7 +12,7 @@ export class OwnSession {
     this.id = id;
   }
 
-  /** No write with a lower number is sent again. Once the log says so, a late copy of one is not carried out. */
+  /** Writes with a lower number are never resent. Once this value is in the log, late copies of them are ignored. */
   get answeredBelow(): number {
     return this.#answeredBelow;
   }
@@ -24,7 +24,7 @@ export class OwnSession {
     this.#open.set(call.number, call);
   }
 
-  /** The write has its answer, or was given up. */
+  /** Removes a write that has been answered or abandoned. */
   remove(call: WriteCall): void {
     if (call.session !== this.id) return;
     this.#open.delete(call.number);

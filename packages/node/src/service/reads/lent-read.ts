@@ -1,4 +1,4 @@
-// Protocols that were written for 0.2.0 check the leader's lease themselves and answer from within `run`.
+// Supports protocols written for 0.2.0, which check the leader lease themselves and reply from within `run`.
 import type { ReadNeed } from "../../auth/authorize.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ServingData } from "../../group/serving.js";
@@ -17,12 +17,15 @@ export interface LentRead {
   readonly linearizable: boolean;
   readonly deadlineMs: number;
   readonly isLarge: boolean;
-  /** Reads, and answers if `leave.holds()` afterwards. Returns the answer's approximate size, or null to be run again. */
+  /** Reads, then replies if `leave.holds()` is true. Returns the reply's approximate size, or null to be run again. */
   run(data: Data, leave: ReadLeave): number | null | Promise<number | null>;
   refused(refusal: RequestRefusal): void;
 }
 
-/** Adapts the read to `Read`. The path may find the lease expired after the read has answered, and then must not repeat it. */
+/**
+ * Adapts a `LentRead` to `Read`. If the read path finds the lease expired after the reply was sent, the read is not
+ * rerun.
+ */
 export function adaptLentRead(read: LentRead, readAgain: () => void) {
   let answeredBytes: number | null = null;
   const note = (bytes: number | null): number | null => (answeredBytes = bytes);
