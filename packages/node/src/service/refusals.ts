@@ -1,4 +1,4 @@
-// Turns the refusals of the state machine and the store into those that clients receive.
+// Converts the refusals of the state machine and the errors of the store into refusals for clients.
 import type { Refused } from "@raftkv/fsm";
 import { ERRORS, errorReply } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
@@ -6,7 +6,7 @@ import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { changeRefusalOf, denialOf } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 
-/** When a table of the state machine that was full may have room again. */
+/** The retry delay to suggest when one of the state machine's tables is full. */
 const TABLE_FULL_RETRY_MS = 100;
 
 export function refusalReply(requestId: number, refusal: RequestRefusal): WireReply {
@@ -14,7 +14,6 @@ export function refusalReply(requestId: number, refusal: RequestRefusal): WireRe
   return errorReply(requestId, { code, message, retryable: ERRORS[code].retryable }, refusal);
 }
 
-/** What the state machine refused, in the words of the protocol. */
 export function refusalOf(refused: Refused): RequestRefusal {
   const { code, facts } = refused;
   switch (code) {
@@ -113,7 +112,7 @@ export function leaseNotFound(lease: number): RequestRefusal {
   return { code: "LEASE_NOT_FOUND", message: `there is no lease ${lease}`, lease };
 }
 
-/** Of a read that asked for a revision that cannot be read (S8); null when it failed for another reason. */
+/** Returns the refusal for a read of a compacted or future revision (S8), or null for any other error. */
 export function revisionRefusal(error: unknown): RequestRefusal | null {
   if (error instanceof CompactedError) {
     return { code: "COMPACTED", message: error.message, floor: error.floor };

@@ -1,5 +1,6 @@
-// A forgotten password of root. Whoever has a member's files leaves a new hash there, and that member puts it through the log at its next
-// start. So all replicas change at the same entry, and nothing over the network can ask for it (A8).
+// Resets a forgotten root password. An operator with access to a member's files writes a new hash there, and the member
+// proposes it at its next start. All replicas thus change at the same entry, and no network request can trigger a reset
+// (A8).
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";
@@ -20,9 +21,10 @@ const TRY_MS = 5_000;
 const RETRY_MS = 500;
 
 /**
- * Leaves a new password for root in a stopped node's directory. A running node would not see it, and would set it at some later start.
- * @throws {WalLockedError} the node runs.
- * @throws {DataDirectoryError} NO_DATA: no node is there; FOREIGN_DATA: it is another user's. @throws {RangeError} the password is empty or too long.
+ * Stores a new root password in a stopped node's data directory. The node applies it at its next start.
+ * @throws {WalLockedError} if the node is running.
+ * @throws {DataDirectoryError} NO_DATA if the directory holds no node, FOREIGN_DATA if another user owns it.
+ * @throws {RangeError} if the password is empty or too long.
  */
 export async function prepareRootReset(
   dataDir: string,
@@ -40,7 +42,7 @@ export async function prepareRootReset(
   }
 }
 
-/** Carries out the reset that was found at the start, if there was one. */
+/** Applies the pending reset, if the data directory had one at startup. */
 export class RootReset {
   readonly #dataDir: string;
   readonly #forwarder: Pick<Forwarder, "add">;
@@ -89,7 +91,7 @@ export class RootReset {
     try {
       const { fields } = parseCheckedJson(readFileSync(join(this.#dataDir, FILE), "utf8"));
       if (!("hash" in fields) || typeof fields.hash !== "string") throw new Error("it has no hash");
-      // Version 0.2.0 may have left such a file.
+      // Version 0.2.0 could write a reset file with an empty password.
       if (hashWith(fields.hash, new Uint8Array()) === fields.hash)
         return this.#ignore("its password is empty");
       return {
@@ -97,7 +99,7 @@ export class RootReset {
         change: { kind: "userPassword", name: ROOT, secret: newSecret(fields.hash) },
       };
     } catch (error) {
-      // A parser's message may quote the hash.
+      // Only the error code is logged, because a parser's message may quote the hash.
       const { code = "it is damaged" } = error as NodeJS.ErrnoException;
       return code === "ENOENT" ? null : this.#ignore(code);
     }

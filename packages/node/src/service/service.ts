@@ -26,10 +26,10 @@ import type { NodeStatus } from "./status.js";
 
 export type { KeptAccount, Logger, NodeStatus, RequestRefusal };
 
-/** The current store and state machine. Do not keep them beyond the turn, since a snapshot may replace them (S10). */
+/** The current store and state machine. Do not keep them across event-loop turns: a snapshot may replace them (S10). */
 export type ServiceData = Pick<ServingData, "store" | "machine">;
 
-/** The node, as a protocol sees it. The getters are cheap enough to call for each request. */
+/** The node's interface for protocols. The getters are cheap enough to call for every request. */
 export interface Service {
   readonly options: NodeOptions;
   readonly limits: Limits;
@@ -39,16 +39,16 @@ export interface Service {
   readonly clusterId: string | null;
   readonly serverId: string;
   readonly term: number;
-  /** The latest revision that this node has applied or has reported in the answer to a write. */
+  /** The latest revision that this node has applied or has returned in the reply to a write. */
   readonly revision: number;
   /** Null while no leader is known. */
   readonly leader: (LeaderHint & { readonly serverId: string }) | null;
   readonly leads: boolean;
   /** Returns null if this node has no data or must not serve it. */
   data(): ServiceData | null;
-  /** Returns the members that this node knows, or none before the cluster has formed. */
+  /** Returns the members that this node knows of, or an empty list before the cluster has formed. */
   members(): readonly MemberInfo[];
-  /** Returns the public status (A3). `hash` is true to hash the whole store, or the revision to hash it at. */
+  /** Returns the status, with keys removed (A3). `hash` is true to hash the whole store, or a revision to hash at. */
   status(hash: boolean | number): Promise<NodeStatus>;
   /**
    * Passes a snapshot file to `write`, piece by piece. Resolves with null after the last piece, or with a refusal.
@@ -61,30 +61,32 @@ export interface Service {
   fail(error: unknown): void;
 }
 
-/** A protocol, as the node sees it. */
+/** The hooks through which the node calls a protocol. */
 export interface Protocol {
   /** Receives the protocol's connections and HTTP requests from the client address. */
   readonly handler?: ProtocolHandler;
   leaderChanged?(): void;
   /** Called at each tick once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
-  /** Called after the answers and events of a batch, so that they can be sent together. Other answers get no such call. */
+  /**
+   * Called after a batch's replies and events, so they can be sent together. Not called for replies outside a batch.
+   */
   flush?(): void;
 }
 
-/** A client's connection, as the node sees it. */
+/** The node's view of one client connection, implemented by the protocol. */
 export interface ServiceClient {
-  /** The bytes that were sent to the client but are still buffered. Its reads are refused while there are too many. */
+  /** The bytes still buffered for sending to the client. The client's reads are refused while this is too high. */
   readonly unsentBytes: number;
-  /** The account that the keys of its watches are charged to. The default is a new one. */
+  /** The memory account for the keys of the client's watches. Defaults to a new account. */
   readonly kept?: KeptAccount;
   /** Called with true when the client has used up its share. Stop reading from it until this is called with false. */
   onFull(isFull: boolean): void;
 }
 
 /**
- * Makes the requests of one client. Each request ends with exactly one callback, which may come before the method returns
- * and may not come after `close`. A deadline of 0 stands for the node's default.
+ * Executes one client's requests. Each request completes with exactly one callback, which may run before the method
+ * returns. After `close`, the callback may never run. A deadline of 0 means the node's default.
  */
 export interface ServiceConnection {
   /** Returns the same connection with the permissions of `login`. A new connection is anonymous. */
@@ -92,9 +94,9 @@ export interface ServiceConnection {
   changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal>;
   queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal>;
   /**
-   * Has the leader execute a valid command at most once, waiting for a leader until the deadline. The command's bytes must
-   * not change before the answer. After any refusal but OUTCOME_UNKNOWN it has had no effect. Reads and watches that begin
-   * at this node after the answer see the write.
+   * Executes a valid command on the leader at most once, waiting for a leader until the deadline. Do not modify the
+   * command's bytes before the answer. Any refusal except OUTCOME_UNKNOWN means that the write had no effect. Reads and
+   * watches that start on this node after the answer see the write.
    */
   write(command: Command, deadlineMs: number, answer: WriteAnswer): void;
   query<Result>(read: Read<Result>): void;
@@ -104,7 +106,7 @@ export interface ServiceConnection {
   askLeader(request: WireRequest, onReply: (reply: Reply) => void): void;
   /** Opens a group of watches whose events go to one sink. */
   watches(sink: WatchSink): WatchGroup;
-  /** Drops the requests that have not begun, and ends all watches. */
+  /** Drops the requests that have not started, and cancels all watches. */
   close(): void;
 }
 
@@ -121,7 +123,7 @@ export interface Read<Result> {
   readonly deadlineMs: number;
   /** True for anything but the read of one key. Large reads queue behind those of other clients. */
   readonly isLarge: boolean;
-  /** Reads without answering, since it runs again if the leader's lease expired meanwhile (R19). Store errors become refusals. */
+  /** Reads without replying, because it is rerun if the leader lease expires (R19). Store errors become refusals. */
   run(data: ServiceData): Result | Promise<Result>;
   /** Answers the client, and returns the approximate size of the answer. */
   send(result: Result): number;
@@ -139,12 +141,12 @@ export interface WatchSpec {
   readonly noDelete: boolean;
 }
 
-/** Watches that are notified in the same turn and agree on `wantPrevious` usually share one such object. */
+/** An event of a watch. Watches notified in the same turn with the same `wantPrevious` usually share the object. */
 export interface WatchEvent {
   readonly change: Change;
-  /** Null if it is not wanted, did not exist, or is compacted. */
+  /** The key's previous version, or null if it was not requested, did not exist or has been compacted. */
   readonly previous: KeyValue | null;
-  /** A protocol can cache its encoding here for its other watches. It is null at first. */
+  /** Initially null. A protocol can cache the encoded event here for its other watches. */
   encoded: Uint8Array | null;
 }
 
@@ -154,9 +156,9 @@ export interface WatchSink {
   readonly unsentBytes: number;
   /** `moreOfRevision` means that the last event's revision continues in the next call for this watch. */
   tell(watchId: number, events: readonly WatchEvent[], moreOfRevision: boolean): void;
-  /** The watch has ended because its next revision is compacted. */
+  /** The watch has been cancelled because its next revision is compacted. */
   compacted(watchId: number, floor: number): void;
-  /** The watch has ended because its user has lost the permission. */
+  /** The watch has been cancelled because its user lost read permission. */
   denied?(watchId: number, denial: RequestRefusal): void;
 }
 
@@ -166,7 +168,7 @@ export interface WatchGroup {
   /** Returns the current revision, or a refusal. The id must be unused in this group. */
   open(watchId: number, watch: WatchSpec): number | RequestRefusal;
   cancel(watchId: number): void;
-  /** Returns the revision up to which the sink has all events of this watch, or null if there is no such watch. */
+  /** Returns the revision up to which this watch has delivered every event, or null for an unknown watch. */
   seenThrough(watchId: number): number | null;
   /** Returns the revision that all watches have reached, or null while any of them is behind. */
   syncedRevision(): number | null;

@@ -9,16 +9,16 @@ import { isWitness } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../base/version.js";
 
-/** `GET /v1/status`. Indexes and revisions are 0 while the cluster has not formed. */
+/** The response of `GET /v1/status`. Indexes and revisions are 0 until the cluster has formed. */
 export interface NodeStatus {
   readonly name: string;
   readonly serverId: string;
   readonly clusterId: string | null;
   readonly pid: number;
   readonly version: string;
-  /** It votes and stores the log, and has no data: revision 0 and no hash (R24). */
+  /** A witness votes and stores the log but has no data, so its revision is 0 and it has no hash (R24). */
   readonly witness: boolean;
-  /** `failed`: it does not take part; `failure` says why. */
+  /** A "failed" node has stopped taking part in the cluster. `failure` gives the reason. */
   readonly role: "leader" | "follower" | "candidate" | "preCandidate" | "forming" | "joining" | "failed";
   readonly term: number;
   readonly leader: string | null;
@@ -27,40 +27,40 @@ export interface NodeStatus {
   readonly appliedIndex: number;
   readonly lastIndex: number;
   readonly revision: number;
-  /** Keys that are there. */
+  /** The number of keys at the latest revision. */
   readonly keys: number;
-  /** Of the contents at `hashRevision`; null unless it was asked for. */
+  /** The hash of the keys and values at `hashRevision`, or null if it was not requested. */
   readonly hash: string | null;
   readonly hashRevision: number | null;
   /**
-   * Of those contents and the small state (sessions, leases, settings, catalog, clock, floor) at `stateHashIndex`, an applied
-   * index; null unless it was asked for.
+   * The hash of the keys, values and metadata (sessions, leases, settings, catalog, clock, compaction floor) at the
+   * applied index `stateHashIndex`, or null if it was not requested.
    */
   readonly stateHash: string | null;
   readonly stateHashIndex: number | null;
-  /** The last index at which this replica was found equal to a majority; 0 for none. */
+  /** The last index at which this replica's hash matched a majority, or 0. */
   readonly hashComparedIndex: number;
-  /** Replicas differ: who, or that nobody can tell; null as long as none is known to. */
+  /** Describes a known mismatch between replicas, or null if there is none. */
   readonly hashAlarm: string | null;
-  /** Names the members whose wall clocks are off. Only the leader knows; null if there is none (F11). */
+  /** Names the members whose wall clocks are wrong, or null. Only the leader reports this (F11). */
   readonly clockAlarm?: string | null;
-  /** A restore holds all expiry and trimming until the operator resumes them. */
+  /** True after a restore, while expiry and trimming are suspended until the operator resumes them. */
   readonly expiryHeld?: boolean;
-  /** The format of the log that is in force, as far as it is applied here; null at a witness, and before the cluster has formed. */
+  /** The log format in effect at the applied index. Null on a witness and before the cluster has formed. */
   readonly logFormat: number | null;
-  /** How leader leases are used, by the log as this node knows it; null: not at all (R19). */
+  /** The leader lease settings in this node's log, or null if leader leases are off (R19). */
   readonly leaderLeases: LeaderLeaseSettings | null;
-  /** How long this leader's lease lasts yet, in milliseconds; 0: it has none now, or does not lead. */
+  /** The time left on the leader lease, or 0 if this node holds none. */
   readonly leaseRemainingMs: number;
-  /** Why it does not serve and never will: it failed, or differs from the other replicas (`REPLICA_DIFFERS`). */
+  /** Why the node has permanently stopped serving, for example `REPLICA_DIFFERS`. Null if it has not. */
   readonly failure: { readonly code: string; readonly message: string } | null;
-  /** Why it serves nothing until a snapshot has replaced its damaged store; null while the store is whole (S12). */
+  /** Describes the damage while the node waits for a snapshot to replace its store, otherwise null (S12). */
   readonly healing: string | null;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;
-  /** Free under the data directory. */
+  /** The free space on the data directory's file system. */
   readonly diskFreeBytes: number;
-  /** Writes are refused for want of space (W12). */
+  /** True while writes are refused because the disk is full (W12). */
   readonly diskFull: boolean;
   readonly members: readonly StatusMember[];
 }
@@ -82,13 +82,13 @@ export interface StatusSource {
     readonly store: Store | null;
     readonly data: { readonly hashChecks: HashChecks; readonly logFormat: number } | null;
   } | null;
-  /** Null while this process may serve; else why it must not. */
+  /** Returns the error that stopped this node from serving, or null. */
   readonly failure: () => Error | null;
 }
 
-/** @param hash whether to read the whole store for its hashes; a number: for that of the contents at this revision alone. */
+/** @param hash true to compute both hashes of the store, or a revision to hash only the keys and values at. */
 export async function nodeStatus(source: StatusSource, hash: boolean | number): Promise<NodeStatus> {
-  // The hash comes first: it takes time, and may find the damage that the other fields must tell.
+  // Hashing comes first, because it is slow and may detect damage that the other fields must report.
   const hashed =
     hash === false ? null : await hashOf(source.serving()?.store ?? null, hash === true ? null : hash);
   const { options, formation } = source;
@@ -137,7 +137,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   };
 }
 
-/** Of an error that nobody gave one it is a bug of ours. */
+/** Returns the error's code. An error without one is a bug, and is reported as INTERNAL. */
 export function codeOf(failure: Error): string {
   const { code } = failure as { readonly code?: unknown };
   return typeof code === "string" ? code : "INTERNAL";
@@ -145,7 +145,7 @@ export function codeOf(failure: Error): string {
 
 type Hashed = Partial<StateHash> & { readonly contents: string; readonly revision: number };
 
-/** Null also when a snapshot took the store's place while it was read, it proved damaged, or it has no such revision (any more). */
+/** Returns null if the store is missing, damaged or replaced by a snapshot, or if the revision is not readable. */
 async function hashOf(store: Store | null, revision: number | null): Promise<Hashed | null> {
   try {
     if (store === null) return null;
@@ -159,7 +159,7 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
   }
 }
 
-/** The status without the keys that its reports name (A3). */
+/** Removes keys from the status's error messages, so that any client may see it (A3). */
 export function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
   const { failure, hashAlarm, healing } = found;
   return {

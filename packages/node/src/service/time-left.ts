@@ -1,9 +1,9 @@
 import { performance } from "@raftkv/protocol/timers";
 
-/** Less than this part of a deadline is not worth an object more. */
+/** A wait below this fraction of the deadline is ignored, which avoids copying the request. */
 const PART_MIN = 0.1;
 
-/** The request with what is left of its deadline behind a wait: whoever asked does not begin to wait anew at each queue. */
+/** Returns the request with `waitedMs` subtracted from its deadline, so that each queue does not restart the clock. */
 export function withTimeLeft<Request extends { readonly deadlineMs: number }>(
   request: Request,
   waitedMs: number,
@@ -13,7 +13,7 @@ export function withTimeLeft<Request extends { readonly deadlineMs: number }>(
   return { ...request, deadlineMs: Math.max(1, Math.floor(deadlineMs - waitedMs)) };
 }
 
-/** Monotonic milliseconds after which whoever asked does not wait any more. A deadline of 0 is the node's own. */
+/** Converts a relative deadline to a monotonic time. A deadline of 0 means the node's default. */
 export function expiryOf(
   deadlineMs: number,
   { requestTimeoutMs }: { readonly requestTimeoutMs: number },

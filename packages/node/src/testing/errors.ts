@@ -1,6 +1,6 @@
 import type { NodeStatus } from "../service/status.js";
 
-/** A node of a test cluster has stopped serving by itself. `cause` is the node's own error. */
+/** A node of a test cluster has failed. `cause` is the node's own error. */
 export class NodeFailedError extends Error {
   override readonly name = "NodeFailedError";
   readonly code = "NODE_FAILED";
@@ -13,7 +13,7 @@ export class NodeFailedError extends Error {
   }
 }
 
-/** A test cluster elected nobody in time. The message says how each node is. */
+/** A test cluster did not elect a leader in time. The message lists the state of each node. */
 export class NoLeaderError extends Error {
   override readonly name = "NoLeaderError";
   readonly code = "NO_LEADER";

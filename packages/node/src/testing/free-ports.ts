@@ -3,20 +3,20 @@ import type { Server } from "node:net";
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 
 /**
- * Below the range that Linux gives to outgoing connections: from there, whoever tries to reach a node that is down could be
- * given its very port, and be connected to itself.
+ * These ports are below Linux's ephemeral range. In that range, a client that dials a stopped node could be assigned
+ * the node's own port and connect to itself.
  */
 const FROM = 20_000;
 const TO = 32_000;
-/** A process has its ports from one block, whose first one it listens on for as long as it lives. */
+/** Each process claims one block of ports by listening on the block's first port until it exits. */
 const BLOCK = 500;
 
 let ownBlock: Promise<number> | null = null;
 let given = 0;
 
 /**
- * Ports of loopback that nobody has at the moment. No other process that asks here is given them before whoever asked has
- * started what is to listen on them, and this one not before all others of its block had their turn.
+ * Returns loopback ports that are currently free. Other processes that call this function get different ports, and this
+ * process reuses a port only after cycling through its whole block.
  */
 export async function freePorts(count: number): Promise<readonly number[]> {
   keepSocketsGoing();
@@ -33,7 +33,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-/** The first port of a block that no other process has. */
+/** Claims a free block, and returns its first port. */
 async function claimBlock(): Promise<number> {
   const blocks = (TO - FROM) / BLOCK;
   const first = Math.floor(Math.random() * blocks);

@@ -5,10 +5,10 @@ import type { NodeParts, RunningNode } from "../running-node.js";
 import { startTestCluster } from "./test-cluster.js";
 
 /**
- * Starts a node in this process. With options, of `parseNodeOptions`, it is the node that these describe. Without any it is a
- * cluster of its own for a test: on free ports, in a temporary directory that `close()` and `kill()` remove, and it has a
- * leader when this resolves.
- * @throws errors with a `code` that `exitCodeOf` knows; nothing is left open then.
+ * Starts a node in this process, with options from `parseNodeOptions`. Without options, it starts a single-node test
+ * cluster on free ports and resolves once that has a leader. `close()` and `kill()` then remove its temporary
+ * directory.
+ * @throws an error whose `code` `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(options?: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
   keepSocketsGoing();

@@ -10,16 +10,16 @@ import type { RawNodeOptions } from "../settings/settings.js";
 import { SETTING_NAMES } from "../settings/unknown-settings.js";
 
 export interface TestClusterOptions {
-  /** 3 by default. They are named n1, n2, … */
+  /** The number of nodes, 3 by default. They are named n1, n2, … */
   readonly nodes?: number;
-  /** What every node is told, as behind the flags of `raftkv node start`: `{ tickMs: 5 }`. They log nothing by default. */
+  /** The flags of `raftkv node start` for every node, in camel case: `{ tickMs: 5 }`. Logging is off by default. */
   readonly settings?: RawNodeOptions;
-  /** How long the start, and everything else that waits for a leader, may take. 30 seconds by default. */
+  /** How long to wait for a leader, at startup and in `leader()`. 30 seconds by default. */
   readonly timeoutMs?: number;
 }
 
 const OPTIONS = ["nodes", "settings", "timeoutMs"];
-/** The cluster gives each node its own, whatever `settings` says. */
+/** The cluster chooses these settings for each node, and ignores them in `settings`. */
 const SET_BY_THE_CLUSTER = new Set([
   "name",
   "dataDir",
@@ -30,9 +30,9 @@ const SET_BY_THE_CLUSTER = new Set([
 ]);
 
 /**
- * Checks what a program gave, which no compiler may have seen, and fills in the defaults.
- * @throws {ConfigurationError} names an option or a setting that is misspelt, or has the wrong type.
- * @throws {RangeError} `nodes` is not 1 or more.
+ * Validates the options, which may come from untyped JavaScript, and fills in the defaults.
+ * @throws {ConfigurationError} if an option or setting is misspelled or has the wrong type.
+ * @throws {RangeError} if `nodes` is not a positive integer.
  */
 export function readTestClusterOptions(options: TestClusterOptions): Required<TestClusterOptions> {
   checkObject("the argument of startTestCluster", options, "{ nodes: 3 }");
@@ -66,7 +66,7 @@ function checkObject(what: string, given: unknown, example: string): void {
     throw new ConfigurationError(what, String(given), `an object, as in ${example}`);
 }
 
-/** Refuses a misspelt name, and warns of the others that are unknown, since they may be the program's own. */
+/** Rejects a misspelled name. Other unknown names only cause a warning, because they may be the caller's own fields. */
 function checkNames(
   what: string,
   given: object,

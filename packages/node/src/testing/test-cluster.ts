@@ -7,41 +7,43 @@ import { TestNodes } from "./test-nodes.js";
 
 export type { TestClusterOptions };
 
-/** Somebody else may take a port between the moment that it was free and the start: then others are tried. */
+/** Another process can take a free port before the node binds it, so startup is retried with new ports. */
 const START_TRIES = 5;
 
 /**
- * A cluster within this process, for tests of what uses one: real sockets, a real log and a real store, in a temporary
- * directory that `close()` removes. A node that fails is told of at once, as a warning of the process with the code `NODE_FAILED`.
+ * A cluster inside this process, for testing applications. It uses real sockets, logs and stores, in a temporary
+ * directory that `close()` removes. If a node fails, the process emits a warning with the code `NODE_FAILED`.
  */
 export interface TestCluster {
-  /** Where clients connect; of all nodes, whether they run or not. */
+  /** The client addresses of all nodes, including stopped ones. */
   readonly endpoints: readonly string[];
   readonly names: readonly string[];
-  /** @throws {RangeError} there is no such node. */
+  /** Returns a node's client address. @throws {RangeError} if there is no such node. */
   endpoint(name: string): string;
-  /** The node, or null while it is down. @throws {RangeError} */
+  /** Returns the node, or null while it is stopped. @throws {RangeError} if there is no such node. */
   node(name: string): RunningNode | null;
   /**
-   * Waits for a leader that a majority knows, and gives its name.
-   * @throws with the code `NODE_FAILED` at once, when a node has failed and the others are no majority; with `NO_LEADER` after `timeoutMs`.
+   * Waits until a majority knows the leader, and returns the leader's name.
+   * @throws `NODE_FAILED` at once if a node has failed and no majority remains, or `NO_LEADER` after `timeoutMs`.
    */
   leader(): Promise<string>;
-  /** The node is gone at once, without a goodbye to anybody. Nothing that was acknowledged is lost. @throws {RangeError} */
+  /** Simulates a crash of the node. No acknowledged write is lost. @throws {RangeError} if there is no such node. */
   kill(name: string): Promise<void>;
-  /** The node stops cleanly. @throws {RangeError} */
+  /** Stops the node cleanly. @throws {RangeError} if there is no such node. */
   stop(name: string): Promise<void>;
-  /** Starts the node again, at its old address and with its data; one that runs is stopped before. @throws {RangeError} */
+  /**
+   * Restarts a running or stopped node with the same address and data. @throws {RangeError} if there is no such node.
+   */
   restart(name: string): Promise<void>;
-  /** Stops all nodes and removes what they kept. Can be called again. */
+  /** Stops all nodes and deletes their data. Idempotent. */
   close(): Promise<void>;
 }
 
 /**
- * Starts a cluster; resolves when it has a leader.
- * @param parts what every node stands on.
- * @throws {ConfigurationError} an option or a setting is unknown or wrong.
- * @throws with the code `NODE_FAILED` as soon as a node fails, with `NO_LEADER` after `timeoutMs`.
+ * Starts a cluster, and resolves once it has a leader.
+ * @param parts replacements for the dependencies of every node.
+ * @throws {ConfigurationError} if an option or setting is unknown or invalid.
+ * @throws `NODE_FAILED` as soon as a node fails, or `NO_LEADER` after `timeoutMs`.
  */
 export async function startTestCluster(
   options: TestClusterOptions = {},
@@ -65,10 +67,10 @@ export async function startCluster(nodes: TestNodes, timeoutMs: number): Promise
   const cluster = clusterOf(nodes, timeoutMs);
   await nodes.startAll();
   await cluster.leader();
-  // A majority may have elected one without the node that failed.
+  // A majority can elect a leader even though one node has failed.
   for (const failure of nodes.failures.values()) throw failure;
-  // The nodes log nothing, and the test may be waiting for a client, which knows only that nobody answers. It is given as text,
-  // since Node.js takes no error of another context.
+  // The nodes do not log, so without this warning a test would see only a client timeout. The warning is passed as a
+  // string, because Node.js rejects an Error from another VM context.
   nodes.onFailed = ({ code, message }) => process.emitWarning(message, { code });
   return cluster;
 }

@@ -18,31 +18,30 @@ const LOOK_MS = 10;
 export interface LeaderWait {
   /** 30 seconds by default. */
   readonly timeoutMs?: number;
-  /** How many nodes must know the leader, itself among them. 1 by default. */
+  /** The number of nodes that must know the leader, including the leader itself. 1 by default. */
   readonly knownBy?: number;
 }
 
 /**
- * The nodes of one cluster in this process, with real sockets, logs and stores, in a temporary directory. Each is started by
- * itself, so a test can form, change and damage the cluster. A test that only needs one that runs takes `startTestCluster`.
+ * The nodes of one cluster in this process, with real sockets, logs and stores in a temporary directory. Nodes are
+ * started individually, so a test can form, change and damage the cluster. Other tests should use `startTestCluster`.
  */
 export class TestNodes {
   readonly dir = mkdtempSync(join(tmpdir(), "raftkv-test-"));
-  /** What each node is started with. */
+  /** The options that each node is started with. */
   readonly options: NodeOptions[] = [];
-  /** The nodes that were started and not stopped or killed, those that failed too. */
+  /** The nodes that were started and not stopped or killed, including failed ones. */
   readonly running = new Map<string, RunningNode>();
-  /** What a node is to stand on instead of the operating system, by its name. */
+  /** Replacements for each node's dependencies, by node name. */
   readonly parts = new Map<string, NodeParts>();
-  /** Why a node of `running` has failed, by its name. A member that was removed has not failed. */
+  /** The errors of the failed nodes in `running`, by name. Removal from the cluster does not count as a failure. */
   readonly failures = new Map<string, NodeFailedError>();
-  /** Is called at the moment that a node fails. */
   onFailed: ((failure: NodeFailedError) => void) | null = null;
 
   /**
-   * Plans the members n1, n2, … of a new cluster on free ports, and starts none.
-   * @param witnesses how many of the last ones are witnesses.
-   * @throws {ConfigurationError} a setting is wrong.
+   * Configures the members n1, n2, … of a new cluster on free ports, without starting them.
+   * @param witnesses the number of members, counted from the end, that are witnesses.
+   * @throws {ConfigurationError} if a setting is invalid.
    */
   static async create(count: number, settings: RawNodeOptions = {}, witnesses = 0): Promise<TestNodes> {
     const ports = await freePorts(count * 2);
@@ -66,19 +65,19 @@ export class TestNodes {
     return nodes;
   }
 
-  /** Plans a node that is to join, in the place of any other of that name, and does not start it. */
+  /** Configures a joining node, replacing any node of the same name, without starting it. */
   async prepare(name: string, settings: RawNodeOptions = {}): Promise<NodeOptions> {
     const [client, peer] = await freePorts(2);
     const listen = { listenClient: `127.0.0.1:${client}`, listenPeer: `127.0.0.1:${peer}` };
     return this.#plan(name, { join: true, ...listen, ...settings });
   }
 
-  /** Changes what the node is started with from now on. @throws {RangeError} */
+  /** Changes the options for the node's next start. @throws {RangeError} if there is no such node. */
   change(name: string, changes: Partial<NodeOptions>): void {
     this.#keep({ ...this.option(name), ...changes });
   }
 
-  /** @throws {RangeError} there is no such node. */
+  /** @throws {RangeError} if there is no such node. */
   option(name: string): NodeOptions {
     const found = this.options.find((options) => options.name === name);
     if (found === undefined)
@@ -90,14 +89,14 @@ export class TestNodes {
     return this.options.map(({ name }) => name);
   }
 
-  /** The first members, as `--initial-cluster` takes them. */
+  /** The initial members, in the format of `--initial-cluster`. */
   get members(): string {
     return (this.options[0]?.initialCluster ?? [])
       .map((member) => `${member.name}=${formatHostPort(member)}${member.witness ? "/witness" : ""}`)
       .join(",");
   }
 
-  /** Where the node listens for clients, whether it runs or not. @throws {RangeError} */
+  /** Returns the node's client address, even while it is stopped. @throws {RangeError} if there is no such node. */
   endpoint(name: string): string {
     return formatHostPort(this.option(name).listenClient);
   }
@@ -121,17 +120,17 @@ export class TestNodes {
     return node;
   }
 
-  /** Rejects only when every start is over, so that `close()` finds all nodes that did start. */
+  /** Waits for every start to settle before it rejects, so that `close()` finds all the nodes that did start. */
   startAll(): Promise<void> {
     return allOf(this.names.map((name) => this.start(name)));
   }
 
-  /** Stops the node cleanly, if it runs. */
+  /** Stops the node cleanly, if it is running. */
   async stop(name: string): Promise<void> {
     await this.#take(name)?.close();
   }
 
-  /** Ends the node at once, if it runs. */
+  /** Simulates a crash of the node, if it is running. */
   async kill(name: string): Promise<void> {
     await this.#take(name)?.kill();
   }
@@ -141,9 +140,9 @@ export class TestNodes {
   }
 
   /**
-   * Waits for a leader, and gives its status without hashes. Of two that take themselves for one, it is the one of the later term.
-   * @throws {NodeFailedError} at once, when a node has failed and the others are too few.
-   * @throws {NoLeaderError}
+   * Waits for a leader, and returns its status without hashes. If two nodes claim to lead, the higher term wins.
+   * @throws {NodeFailedError} at once if a node has failed and too few remain.
+   * @throws {NoLeaderError} after `timeoutMs`.
    */
   async leader({ timeoutMs = 30_000, knownBy = 1 }: LeaderWait = {}): Promise<NodeStatus> {
     const deadline = performance.now() + timeoutMs;
@@ -159,7 +158,10 @@ export class TestNodes {
     }
   }
 
-  /** Stops all nodes and removes the directory, also when one of them could not be stopped well, which is told. */
+  /**
+   * Stops all nodes and removes the directory. If a node fails to stop, it still removes the directory and then
+   * rejects.
+   */
   async close(): Promise<void> {
     try {
       await allOf([...this.running.keys()].map((name) => this.stop(name)));
@@ -169,7 +171,7 @@ export class TestNodes {
   }
 
   #plan(name: string, settings: RawNodeOptions): NodeOptions {
-    // Variables that happen to be set must not change what a test does.
+    // The environment is empty, so that stray variables cannot affect a test.
     return this.#keep(
       parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}),
     );
@@ -181,7 +183,7 @@ export class TestNodes {
     return options;
   }
 
-  /** Takes a node out of `running`, for whoever is about to close its sockets. */
+  /** Removes a node from `running`, and returns it for the caller to stop. */
   #take(name: string): RunningNode | undefined {
     keepSocketsGoing();
     const node = this.running.get(name);

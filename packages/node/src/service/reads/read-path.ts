@@ -14,10 +14,10 @@ import { ReadScheduler } from "./read-scheduler.js";
 
 /** The node runs at most this many queued reads at a time. */
 const CONCURRENCY = 8;
-/** After an answer of LARGE_BYTES, all reads of that client are queued for LARGE_MS. */
+/** After a reply of LARGE_BYTES or more, all of that client's reads go through the queue for LARGE_MS. */
 const LARGE_BYTES = 64 * 1024;
 const LARGE_MS = 1_000;
-/** The large answers of one turn may add up to this size, which is about half a millisecond of work. */
+/** The limit on the total size of large replies per turn, which is about half a millisecond of work. */
 const TURN_BYTES = 512 * 1024;
 
 const TOO_MUCH_UNREAD: RequestRefusal = {
@@ -38,29 +38,33 @@ export const TOO_LATE: RequestRefusal = {
 /** A client connection of any protocol. */
 export interface Reader {
   readonly closed: boolean;
-  /** True while the client has so many unread replies that it must not be given more (C7). */
+  /** True while the client has too many unread replies to be sent more (C7). */
   readonly isBehind: boolean;
-  /** The time of its last large answer: null before any answer, -Infinity after only small ones. The path maintains it. */
+  /**
+   * The time of the client's last large reply: null before any reply, -Infinity after only small ones. Set by ReadPath.
+   */
   largeAnswerAtMs: number | null;
 }
 
-/** The state of a running read. A long one stops once `isWanted` is false: its client has left, or its deadline has passed (C7). */
+/** The context of a running read. A long read should stop once `isWanted` reports a disconnect or timeout (C7). */
 export interface ReadContext {
   readonly permit: ReadPermit;
   isWanted(): boolean;
 }
 
-/** The part of a read that depends on its protocol. It ends with one call of `send` or `refused`, unless its client has left. */
+/**
+ * The protocol-specific part of a read. Exactly one of `send` and `refused` is called, unless the client disconnects.
+ */
 export interface PathRead<Result = unknown> {
   readonly linearizable: boolean;
   /** Large reads queue behind each other, so that small ones never wait for them (C5). */
   readonly isLarge: boolean;
-  /** The keys that it reads, if known. It then waits only for entries that could change them (R28). */
+  /** The keys to be read, if known. The read then waits only for entries that could change those keys (R28). */
   readonly subject: ReadSubject | null;
-  /** Called in the same turn as `run`, so the permissions are those of the state that is read (A2). */
+  /** Called in the same turn as `run`, so the permissions and the data come from the same state (A2). */
   denial(users: UsersView): RequestRefusal | null;
   run(data: ServingData, context: ReadContext): Result | Promise<Result>;
-  /** Returns the approximate size of the answer. */
+  /** Sends the reply, and returns its approximate size. */
   send(result: Result): number;
   /** Frees a result that will not be sent. */
   discard?(result: Result): void;
@@ -120,7 +124,7 @@ export class ReadPath {
   readonly #proceed = (attempt: Attempt): void => {
     const { read, reader } = attempt;
     if (reader.closed) return;
-    // A small frame of reads could otherwise ask for more than fits into memory (C7).
+    // Otherwise a small frame of reads could request more data than fits in memory (C7).
     if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
     else if (read.isLarge || mayReadMuch(reader)) this.#enqueue(attempt);
     else this.#run(attempt)?.catch(this.#options.onFailed);
@@ -137,10 +141,10 @@ export class ReadPath {
     if (!added) read.refused(TOO_MANY_WAIT);
   }
 
-  /** Returns null if the read has finished, which spares the read of one key a promise. */
+  /** Returns null if the read finished synchronously, so that a single-key read allocates no promise. */
   #run(attempt: Attempt): Promise<void> | null {
     const { read } = attempt;
-    // The data is looked up each time, since a snapshot may have replaced it (S10).
+    // The data is looked up each time, because a snapshot may have replaced it (S10).
     const data = readableData(this.#options.serving());
     const denial = data === null ? null : read.denial(data.machine.users);
     if (data === null) attempt.refused();
@@ -177,7 +181,7 @@ export class ReadPath {
     }
   }
 
-  /** A refusal that depends on the state reveals that state, so it needs the same confirmation as an answer. */
+  /** A refusal that depends on the state reveals that state, so it needs the same lease check as a result. */
   #refuse(attempt: Attempt, refusal: RequestRefusal): void {
     if (this.#confirm(attempt)) attempt.read.refused(refusal);
   }
@@ -202,7 +206,7 @@ export class ReadPath {
   }
 }
 
-/** A read on its way along the path. It is one object without closures, since every get creates one. */
+/** A read in progress. Every get creates one, so it is a single object without closures. */
 class Attempt implements ReadRequest, ReadContext {
   readonly read: PathRead;
   readonly reader: Reader;
@@ -235,7 +239,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 
   granted(permit: ReadPermit): void {
-    // A read that is repeated after its lease expired was counted the first time.
+    // A read that is retried after its lease expired has already been measured.
     if (this.permit === LASTING_PERMIT) this.#options.timings.read.observe(performance.now() - this.#beganMs);
     this.permit = permit;
     this.#proceed(this);
@@ -247,7 +251,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 }
 
-/** Returns true if the client had a large answer recently, or no answer yet. */
+/** Returns true if the client received a large reply recently, or has had no reply yet. */
 function mayReadMuch({ largeAnswerAtMs }: Reader): boolean {
   if (largeAnswerAtMs === null) return true;
   return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;

@@ -1,39 +1,38 @@
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { pauseAfterTurn } from "../../pace/pause.js";
 
-/** Other clients count as present for so long after their last request. */
+/** Other clients count as active for this long after their last request. */
 const OTHERS_MS = 100;
 
-/** Reads that have begun are removed from their queue so many at a time. */
+/** Started reads are removed from a queue in batches of at least this size. */
 const BEGUN_MAX = 64;
 
-/** The reads of one connection, in the order in which they came; those before `next` have begun. */
+/** One connection's reads in arrival order. The reads before `next` have started. */
 interface Queue {
   reads: (() => Promise<void>)[];
   next: number;
 }
 
 export interface ReadSchedulerOptions {
-  /** So many reads may be under way at one time over the whole node. */
+  /** The maximum number of reads running at once on the node. */
   readonly concurrency: number;
-  /** So many reads of one connection may wait. */
+  /** The maximum number of queued reads per connection. */
   readonly waitingMax: number;
-  /** After so many bytes of large answers in one turn, the next read begins in a later turn (C5). */
+  /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;
-  /** Counts all other requests to the node. While the count grows, a pause follows each turn. */
+  /** Returns a running count of the node's other requests. While it grows, each turn is followed by a pause. */
   readonly othersAsked: () => number;
-  /** A read must answer its client whatever happens: one that throws is our own bug. */
+  /** Called if a read throws. That is a bug, because a read must report its errors to its client. */
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * Runs ranges and other expensive reads, round-robin over the connections, so that one that asks for a thousand does not keep
- * the others waiting. It limits the reads under way, since each holds what it has read until it is answered (C7), and the
- * bytes answered in a turn.
+ * Runs ranges and other expensive reads round-robin across connections, so that one client cannot starve the others. It
+ * limits the bytes sent per turn, and also the concurrency, because each running read holds its result in memory (C7).
  */
 export class ReadScheduler<Owner extends object> {
   readonly #options: ReadSchedulerOptions;
-  /** The connection that is served next stands first. */
+  /** The queues in round-robin order. The first is served next. */
   readonly #queues = new Map<Owner, Queue>();
   #running = 0;
   #turnBytes = 0;
@@ -51,7 +50,7 @@ export class ReadScheduler<Owner extends object> {
     return waiting;
   }
 
-  /** Returns false when too many reads of this owner wait already. */
+  /** Returns false if the owner's queue is full. */
   add(owner: Owner, read: () => Promise<void>): boolean {
     let queue = this.#queues.get(owner);
     if (queue === undefined) {
@@ -64,7 +63,7 @@ export class ReadScheduler<Owner extends object> {
     return true;
   }
 
-  /** Counts a large answer toward this turn, whichever read gave it. */
+  /** Counts a large reply toward this turn's limit, even if its read was not queued. */
   answered(bytes: number): void {
     this.#turnBytes += bytes;
     if (this.#isTurnCounted) return;
@@ -78,7 +77,7 @@ export class ReadScheduler<Owner extends object> {
     else setImmediate(over);
   }
 
-  /** Drops the waiting reads of an owner that is gone. */
+  /** Drops the queued reads of a disconnected owner. */
   remove(owner: Owner): void {
     this.#queues.delete(owner);
   }
@@ -105,7 +104,7 @@ export class ReadScheduler<Owner extends object> {
     for (const [owner, queue] of this.#queues) {
       const read = queue.reads[queue.next];
       queue.next += 1;
-      // A client that always asks again before its last read is done never empties its queue, which would grow for ever (C7).
+      // A client that always has a read pending never empties its queue, so the array must be trimmed (C7).
       if (queue.next >= BEGUN_MAX && 2 * queue.next >= queue.reads.length) {
         queue.reads.splice(0, queue.next);
         queue.next = 0;

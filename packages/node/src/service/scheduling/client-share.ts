@@ -2,12 +2,12 @@ import { performance } from "@raftkv/protocol/timers";
 import type { RequestScheduler, RequestWindow } from "./request-scheduler.js";
 import type { Throttled } from "./request-throttle.js";
 
-/** A request this large keeps log and store of all nodes busy for some milliseconds, so it goes through the throttle. */
+/** A request of this size occupies every node's log and store for milliseconds, so it goes through the throttle. */
 const LARGE_BYTES = 128 * 1024;
-/** A client with more requests under way is no light one. */
+/** A client with more requests than this in progress does not count as light. */
 const LIGHT_REQUESTS_MAX = 64;
 
-/** Begins the requests of one client in their order, as far as its share of the node goes (C5, C7). */
+/** Starts one client's requests in order, as the client's share of the node allows (C5, C7). */
 export class ClientShare implements Throttled {
   readonly #window: RequestWindow;
   readonly #onFull: (isFull: boolean) => void;
@@ -27,14 +27,14 @@ export class ClientShare implements Throttled {
     return !this.#isThrottled && this.#underWay <= LIGHT_REQUESTS_MAX;
   }
 
-  /** True: the request begins now, and `ended` must follow. Otherwise it must `wait`. */
+  /** Returns true if the request may start now; call `ended` when it finishes. Otherwise queue it with `wait`. */
   begins(bytes: number, cameMs: number): boolean {
     if (this.#waiting.length > 0 || !this.#hasRoomFor(bytes)) return false;
     this.#began(bytes, cameMs);
     return true;
   }
 
-  /** `begin` is called in the request's turn, and `ended` must follow then. */
+  /** Queues a request. `begin` is called when it may start; call `ended` when it finishes. */
   wait(bytes: number, begin: () => void): void {
     this.#isThrottled = true;
     this.#window.more(this);
@@ -63,7 +63,7 @@ export class ClientShare implements Throttled {
     }
     this.#isGoingOn = false;
     if (this.#closed) return;
-    // Those that have begun are let go of once they are half of the list.
+    // Started requests are removed from the array once they make up half of it.
     if (this.#next * 2 >= this.#waiting.length) {
       this.#waiting = this.#waiting.slice(this.#next);
       this.#next = 0;
@@ -72,7 +72,7 @@ export class ClientShare implements Throttled {
     else this.#onFull(false);
   }
 
-  /** What waits is never begun. */
+  /** Discards the queued requests. */
   close(): void {
     this.#closed = true;
     this.#waiting = [];

@@ -1,23 +1,23 @@
 import { RequestThrottle } from "./request-throttle.js";
 import type { Throttled } from "./request-throttle.js";
 
-/** Every connection may have this much under way, however many others are busy. */
+/** Every connection may have this many requests and bytes in progress. A connection with more counts as busy. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/** Busy connections together get only these parts of the limits while light clients are present. */
+/** While light clients are active, the busy connections together get only these fractions of the limits. */
 const REQUESTS_BESIDE_OTHERS = 1 / 2;
 const BYTES_BESIDE_OTHERS = 1 / 8;
 
 export interface RequestSchedulerLimits {
-  /** All busy connections together may have so many requests under way. */
+  /** The maximum number of requests in progress across all busy connections. */
   readonly requests: number;
-  /** The same limit in bytes of frames. */
+  /** The maximum total size of those requests' frames. */
   readonly bytes: number;
 }
 
 /**
- * Divides the requests that a node may have under way equally among its busy connections. Whatever a connection sends beyond
- * its share stays unread, so a light client never waits behind a long queue (C5, C7).
+ * Divides the node's limit on requests in progress equally among the busy connections. A connection is not read beyond
+ * its share, so a light client never waits behind a long queue (C5, C7).
  */
 export class RequestScheduler {
   readonly throttle = new RequestThrottle();
@@ -28,7 +28,7 @@ export class RequestScheduler {
     this.#limits = limits;
   }
 
-  /** Tells whether a connection with so much under way may begin another request. */
+  /** Returns true if a connection with this many requests and bytes in progress may start another request. */
   admits(requests: number, bytes: number): boolean {
     if (requests < REQUESTS_MIN && bytes < BYTES_MIN) return true;
     const busy = Math.max(1, this.#busy);
@@ -48,7 +48,7 @@ export class RequestScheduler {
   }
 }
 
-/** Counts the requests that one connection has under way, from their decoding until their answers are sent. */
+/** Counts one connection's requests in progress, from decoding until their replies are sent. */
 export class RequestWindow {
   readonly #scheduler: RequestScheduler;
   readonly #busyChanged: (change: 1 | -1) => void;
@@ -56,7 +56,7 @@ export class RequestWindow {
   #bytes = 0;
   #isBusy = false;
   #isThrottled = false;
-  /** So many of the requests under way went through the throttle. */
+  /** The number of requests in progress that went through the throttle. */
   #throttled = 0;
 
   constructor(scheduler: RequestScheduler, busyChanged: (change: 1 | -1) => void) {
@@ -64,7 +64,7 @@ export class RequestWindow {
     this.#busyChanged = busyChanged;
   }
 
-  /** A connection with nothing under way may begin a request of any size, unless the throttle holds it. */
+  /** An idle connection may start a request of any size, unless it is being throttled. */
   get hasRoom(): boolean {
     return this.#isWithinShare && (!this.#isThrottled || this.#scheduler.throttle.isOpen);
   }
@@ -74,7 +74,7 @@ export class RequestWindow {
     this.#look();
   }
 
-  /** `bytes` are the request's part of its frame, which came at `cameMs`; the throttle counts it as `weight` requests. */
+  /** `bytes` is the request's share of its frame, which arrived at `cameMs`. The throttle counts it `weight` times. */
   began(bytes: number, cameMs: number, weight: number): void {
     this.#requests += 1;
     if (this.#isThrottled) {
@@ -84,7 +84,7 @@ export class RequestWindow {
     this.#look();
   }
 
-  /** The caller does not say which requests ended, so each counts with the mean size of those under way. */
+  /** The caller does not say which requests finished, so each is assumed to have the average size. */
   ended(requests: number): void {
     const left = this.#requests - requests;
     this.#bytes = left === 0 ? 0 : Math.floor((this.#bytes * left) / this.#requests);
@@ -93,18 +93,18 @@ export class RequestWindow {
     this.#endThrottled(Math.min(requests, this.#throttled));
   }
 
-  /** Its requests go through the throttle from now on, until all that it sent is answered. */
+  /** Sends the connection's requests through the throttle until all of them have been answered. */
   beginThrottling(): void {
     this.#isThrottled = true;
   }
 
-  /** The connection has sent more than it may have under way, and waits at the throttle. */
+  /** Queues the connection at the throttle, because it has sent more requests than it may run. */
   more(connection: Throttled): void {
     this.beginThrottling();
     this.#scheduler.throttle.wait(connection);
   }
 
-  /** Every request that the connection sent has begun. */
+  /** Called when the connection has no more queued requests. */
   noMore(): void {
     if (this.#requests === 0) this.#isThrottled = false;
   }

@@ -1,47 +1,48 @@
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { pauseFor } from "../../pace/pause.js";
 
-/** A slice has so many requests, and so many bytes of their frames, but at least one request. */
+/** The limits of one slice, in requests and in frame bytes. A slice always has at least one request. */
 const SLICE_REQUESTS = 64;
 const SLICE_BYTES = 64 * 1024;
 /** A slice ends after this time even if some of its requests are not answered. */
 const SLICE_MS = 500;
-/** Other clients count as present for so long after their last request. */
+/** Other clients count as active for this long after their last request. */
 const OTHERS_MS = 100;
 
-/** A connection that waits at the throttle. */
+/** A connection that is queued at the throttle. */
 export interface Throttled {
-  /** Begins its waiting requests, as far as it may. */
+  /** Starts as many of the connection's queued requests as allowed. */
   goOn(): void;
 }
 
 /**
- * Slows down connections that have sent more than their share (see `RequestScheduler`), but only while other clients are
- * present. Their requests then begin in slices, and each answered slice is followed by a pause at least as long as it took. So
- * a light client waits for one slice at most, and finds half of the node free, with its log and its followers (C5, C7).
+ * Slows down connections that exceed their share (see `RequestScheduler`), but only while other clients are active.
+ * Their requests then run in slices, and each slice is followed by a pause at least as long as the slice. A light
+ * client thus waits for at most one slice, and half the capacity of the node, its log and its followers stays free (C5,
+ * C7).
  */
 export class RequestThrottle {
   readonly #waiting = new Set<Throttled>();
   #othersAtMs = -Infinity;
   #lastOther: object | null = null;
-  /** The current slice has so many requests and bytes left. */
+  /** The requests and bytes remaining in the current slice. */
   #requests = SLICE_REQUESTS;
   #bytes = SLICE_BYTES;
-  /** The start of the current slice; null before its first request. */
+  /** The start time of the current slice, or null before its first request. */
   #beganAtMs: number | null = null;
   #underWay = 0;
-  /** Earlier slices left so many requests unanswered, and the current slice does not wait for them. */
+  /** The number of unanswered requests from earlier slices. The current slice does not wait for them. */
   #leftOver = 0;
   #isPaused = false;
   #timer: Timer | null = null;
 
-  /** A connection that is not busy has begun a request. */
+  /** Records that a connection that is not busy has started a request. */
   otherBegan(other: object, cameMs: number): void {
     this.#lastOther = other;
     this.#othersAtMs = cameMs;
   }
 
-  /** The connection has become busy, so its earlier requests were no sign of other clients. */
+  /** Called when a connection becomes busy, so that its own earlier requests do not count as another client's. */
   isNoOther(connection: object): void {
     if (this.#lastOther !== connection) return;
     this.#lastOther = null;
@@ -49,7 +50,7 @@ export class RequestThrottle {
   }
 
   get othersAreThere(): boolean {
-    // This runs for each request and there seldom are others, so the clock is read only if there were some.
+    // This runs for every request, so the clock is read only if another client has been active.
     return this.#othersAtMs !== -Infinity && performance.now() - this.#othersAtMs <= OTHERS_MS;
   }
 
@@ -57,7 +58,7 @@ export class RequestThrottle {
     return (!this.#isPaused && this.#requests > 0 && this.#bytes > 0) || !this.othersAreThere;
   }
 
-  /** The connection has more to begin; its `goOn` is called when the throttle opens. */
+  /** Queues the connection. Its `goOn` is called when the throttle opens. */
   wait(connection: Throttled): void {
     this.#waiting.add(connection);
   }
@@ -77,12 +78,12 @@ export class RequestThrottle {
 
   ended(requests: number): void {
     this.#underWay -= requests;
-    // The slice of a request is not recorded: at worst the current slice ends a little too early.
+    // Requests are not tracked by slice, so at worst the current slice ends slightly early.
     if (this.#underWay <= this.#leftOver && this.#beganAtMs !== null) this.#over();
     this.#leftOver = Math.min(this.#leftOver, this.#underWay);
   }
 
-  /** Large requests earn a longer pause, because the log's disk and the store work on them after they are answered. */
+  /** Large requests get a longer pause, because they still load the disk and the store after they are answered. */
   get #pauseFactor(): number {
     const slices = (SLICE_BYTES - this.#bytes) / SLICE_BYTES;
     return 1 + Math.max(0, slices) + Math.max(0, slices - 1);
@@ -94,7 +95,7 @@ export class RequestThrottle {
     this.#timer = null;
     this.#beganAtMs = null;
     this.#leftOver = this.#underWay;
-    // A connection that passed while no others were present may have begun a slice during the pause.
+    // A connection that was let through while no other client was active may have started a slice during the pause.
     if (this.#isPaused) return;
     if (!this.othersAreThere) {
       this.#next();
@@ -110,7 +111,7 @@ export class RequestThrottle {
   #next(): void {
     this.#requests = SLICE_REQUESTS;
     this.#bytes = SLICE_BYTES;
-    // A connection that goes on may queue again at once, behind the others.
+    // The loop is bounded because a resumed connection may immediately queue again, behind the others.
     for (let left = this.#waiting.size; left > 0 && this.isOpen; left -= 1) {
       const [connection] = this.#waiting;
       if (connection === undefined) return;

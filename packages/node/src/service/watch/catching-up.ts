@@ -5,40 +5,43 @@ import { ChangeEvents } from "./change-events.js";
 import { WatchIndex } from "./watch-index.js";
 import type { Watcher } from "./watcher.js";
 
-/** One read of the store: it is held in memory while it is handed out. */
+/** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
-/** Events that are handed out before others get their turn. */
+/** The number of events delivered before yielding to the event loop. */
 const EVENTS_PER_TURN = 1_024;
-/** Changes whose watches are looked up before it is asked whether others are to get their turn: a transaction is read whole, and may have 100,000 (C5). */
+/** The number of changes matched between checks of the time. A transaction is read whole, and can have 100,000 (C5). */
 const CHANGES_PER_LOOK = 256;
 const LOOKING_TURN_MS = 4;
-/** Of what watches of ranges want is noted at once: 32 MiB. A thousand that all want such a transaction would take 800 (C7). */
+/**
+ * Limits the matches recorded for range watches to 32 MiB. A thousand watches of one large transaction would otherwise
+ * need 800 MiB (C7).
+ */
 const NOTED_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {
-  /** The one that serves; null when there is none to be read now. */
+  /** Returns the store, or null while none is readable. */
   readonly store: () => Pick<Store, "changes" | "get"> | null;
-  /** The last revision that may be told (C8). */
+  /** Returns the last revision that may be sent to clients (C8). */
   readonly publishedRevision: () => number;
-  /** It has seen everything that was publishedRevision, and is behind no more. */
+  /** Called when a watcher has reached the published revision. */
   readonly onCaughtUp: (watcher: Watcher) => void;
-  /** Its client does not read: it is given up here, where it stands. */
+  /** Called when a watcher is removed because its client is not reading. The watcher keeps its position. */
   readonly onFull: (watcher: Watcher) => void;
-  /** It had revisions up to `error.floor` still to see. */
+  /** Called when revisions that a watcher still needs have been compacted. */
   readonly onCompacted: (watcher: Watcher, error: CompactedError) => void;
   readonly onDelivered: (events: number) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * Reads to the watches that are behind, in chunks, one for all whose place lies in it: a thousand that resume from one
- * revision cost one pass over the store. Those at other places take turns. A chunk that is not handed out is
- * forgotten and read again, so what a slow watch costs is its place alone (F6).
+ * Replays history from the store to the watchers that are behind. Each chunk is read once for all watchers positioned
+ * in it, so a thousand watches that resume at one revision cost a single pass. Watchers at other positions take turns.
+ * An undelivered chunk is dropped and read again later, so a slow watch costs only its position in memory (F6).
  */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;
   readonly #index = new WatchIndex<Watcher>();
-  /** Whose turn it is stands first. */
+  /** The watchers in round-robin order. The first is served next. */
   readonly #watchers = new Set<Watcher>();
   #running = false;
 
@@ -50,7 +53,7 @@ export class CatchingUp {
     return this.#watchers.size;
   }
 
-  /** `watcher.revision` is one that was told already. */
+  /** `watcher.revision` must not be greater than the published revision. */
   add(watcher: Watcher): void {
     watcher.state = "behind";
     this.#watchers.add(watcher);
@@ -61,13 +64,13 @@ export class CatchingUp {
     if (this.#watchers.delete(watcher)) this.#index.remove(watcher);
   }
 
-  /** Reads on when there is somebody to read to. To be called again when there may be a store again. */
+  /** Starts replaying if any watcher is behind. Call it again whenever a store may have become available. */
   start(): void {
     if (this.#running || this.#watchers.size === 0 || this.#options.store() === null) return;
     this.#running = true;
     this.#run()
       .catch((error: unknown) => {
-        // The store was closed under it, by a snapshot or the node's end: `start` is called again, or never.
+        // A snapshot or shutdown closed the store during the read. After a snapshot, `start` is called again.
         if (!(error instanceof StoreClosedError || error instanceof StoreFailedError)) {
           this.#options.onFailed(error);
         }
@@ -87,7 +90,10 @@ export class CatchingUp {
     }
   }
 
-  /** Who is furthest behind. It comes by all others, which go on with it from there: where each had but its own turn, many would never come together, nor to the end of what is written meanwhile. */
+  /**
+   * Returns the watcher that is furthest behind. The others join its scan as it reaches them. Served separately, they
+   * might never catch up with new writes.
+   */
   #last(): Watcher | undefined {
     let last: Watcher | undefined;
     for (const watcher of this.#watchers)
@@ -100,7 +106,7 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // The floor itself is refused where an earlier version has collected its deletions.
+      // The store rejects a read at the floor itself if an older version of raftkv has collected its deletions.
       const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
         if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;
@@ -111,9 +117,9 @@ export class CatchingUp {
     }
   }
 
-  /** Everything from `from` on, to those who stand there or further on. */
+  /** Delivers a chunk that starts at revision `from` to the watchers positioned within it. */
   async #handOut(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
-    // What is applied can be read before it may be told.
+    // The store can already hold revisions that have not been published yet.
     const told = this.#options.publishedRevision();
     const next = Math.min(chunk.nextRevision, told + 1);
     const changes = chunk.changes.filter(({ revision }) => revision < next);
@@ -122,11 +128,11 @@ export class CatchingUp {
     for (const watcher of this.#watchers) {
       if (watcher.revision < from || watcher.revision >= next) continue;
       if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
-      // The others stay where they are, and have it read once more.
+      // Range watchers beyond the limit keep their position, and the chunk is read again for them.
       if (watcher.keys.kind === "key" || rangesLeft-- > 0) here.add(watcher);
     }
     const wanted = await this.#wantedBy(here, changes);
-    // Some may have ended meanwhile, here and below.
+    // Watchers may be cancelled during any `await`, so membership is checked again here and below.
     for (const watcher of here)
       if (!wanted.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
     let left = 0;
@@ -149,7 +155,7 @@ export class CatchingUp {
     }
   }
 
-  /** What each of some watches wants of changes, in order. */
+  /** Returns the matching changes, in order, for each of the watchers in `here`. */
   async #wantedBy(
     here: ReadonlySet<Watcher>,
     changes: readonly Change[],
@@ -172,7 +178,7 @@ export class CatchingUp {
     return wanted;
   }
 
-  /** Sends those of its changes that lie in [from, to); what comes behind all of them begins with the revision `next`. */
+  /** Sends `changes[from, to)` to the watcher. `next` is the first revision after the chunk. */
   #deliver(
     watcher: Watcher,
     { changes, from, next, to }: { changes: readonly Change[]; from: number; to: number; next: number },

@@ -3,17 +3,19 @@ import { CompactedError } from "@raftkv/store";
 import type { Change, KeyValue, Store } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
 
-/** What may be kept for other watches of the same changes. */
+/** The size limit of the event cache. */
 const KEPT_BYTES = 1024 * 1024;
-/** What the numbers of a key take in an event, about. */
+/** The approximate size of a key's numeric fields in an event. */
 const COUNTERS_BYTES = 32;
 
-/** What watches are told of changes, made once for all who watch them. Lives for one turn: it knows the store. */
+/**
+ * Builds and caches the event for each change, so that watches share it. It holds the store, so it lives for one turn.
+ */
 export class ChangeEvents {
   readonly #store: Pick<Store, "get">;
   readonly #kept = new Map<Change, EncodedEvent>();
   readonly #keptWithPrevious = new Map<Change, EncodedEvent>();
-  /** Those without what stood there before, and those with it; null until another protocol asks. */
+  /** The caches of `decoded`, without and with previous values. They are created on first use. */
   #decoded: readonly [Map<Change, WatchEvent>, Map<Change, WatchEvent>] | null = null;
   #keptBytes = 0;
 
@@ -21,7 +23,7 @@ export class ChangeEvents {
     this.#store = store;
   }
 
-  /** With what stood there before, if that is wanted and was there, unless history is compacted up to the change itself. */
+  /** Returns the event in the native encoding. The previous value is omitted if it has been compacted. */
   of(change: Change, wantPrevious: boolean): EncodedEvent {
     const kept = wantPrevious ? this.#keptWithPrevious : this.#kept;
     const known = kept.get(change);
@@ -32,7 +34,7 @@ export class ChangeEvents {
     return event;
   }
 
-  /** The same as an object, for another protocol. */
+  /** Like `of`, but returns a plain object for other protocols to encode. */
   decoded(change: Change, wantPrevious: boolean): WatchEvent {
     this.#decoded ??= [new Map(), new Map()];
     const kept = this.#decoded[wantPrevious ? 1 : 0];
@@ -51,7 +53,9 @@ export class ChangeEvents {
     this.#keptBytes = 0;
   }
 
-  /** As it stood just before the change, and not by the revision of its own put: that may be long compacted while the key was still there. */
+  /**
+   * Reads the key just before the change. Its own last revision may be compacted even though that version is readable.
+   */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {
@@ -63,7 +67,7 @@ export class ChangeEvents {
   }
 }
 
-/** What an event takes once it is encoded, about. */
+/** Returns the approximate encoded size of an event. */
 export function eventBytes({ change, previous }: WatchEvent): number {
   const before = previous === null ? 0 : previous.key.length + previous.value.length + COUNTERS_BYTES;
   return change.key.length + change.value.length + COUNTERS_BYTES + before;

@@ -1,12 +1,12 @@
-/** One range and everybody who asked for it; a node of the tree. */
+/** A tree node, which holds one range and all items with that range. */
 interface Branch<Item> {
   readonly start: string;
-  /** Null: no upper bound. */
+  /** Null means no upper bound. */
   readonly end: string | null;
   readonly items: Set<Item>;
-  /** No child has a higher one: that keeps the tree flat, whatever the order in which ranges come. */
+  /** The treap's heap key: no child has a higher priority. This keeps the tree balanced for any insertion order. */
   readonly priority: number;
-  /** The largest end in this branch and below it; null when one has no upper bound. */
+  /** The largest `end` in this subtree, or null if any of its ranges is unbounded. */
   reach: string | null;
   left: Tree<Item>;
   right: Tree<Item>;
@@ -14,9 +14,8 @@ interface Branch<Item> {
 type Tree<Item> = Branch<Item> | null;
 
 /**
- * Ranges [start, end) of keys as latin1 names, whose order is that of their bytes. A treap ordered by start and end in
- * which every branch knows how far it reaches: to find the ranges around a key, or that there are none, takes
- * O(log n) steps and those that it finds.
+ * An interval tree of key ranges [start, end). Keys are latin1 strings, which sort in byte order. The tree is a treap
+ * ordered by start and end, and finds the ranges that contain a key in O(log n) steps plus the number of results.
  */
 export class IntervalTree<Item> {
   #root: Tree<Item> = null;
@@ -30,7 +29,7 @@ export class IntervalTree<Item> {
     this.#root = without(this.#root, start, end, item);
   }
 
-  /** Calls `visit` for each item whose range holds `name`. Neither added nor removed meanwhile. */
+  /** Calls `visit` for each item whose range contains `name`. `visit` must not modify the tree. */
   around(name: string, visit: (item: Item) => void): void {
     visitAround(this.#root, name, visit);
   }
@@ -79,7 +78,7 @@ function without<Item>(branch: Tree<Item>, start: string, end: string | null, it
   return reaching(branch);
 }
 
-/** Every range in `low` comes before every one in `high`. */
+/** Merges two trees. Every range in `low` must sort before every range in `high`. */
 function joined<Item>(low: Tree<Item>, high: Tree<Item>): Tree<Item> {
   if (low === null) return high;
   if (high === null) return low;
@@ -99,7 +98,7 @@ function visitAround<Item>(branch: Tree<Item>, name: string, visit: (item: Item)
   visitAround(branch.right, name, visit);
 }
 
-/** After a change below it. */
+/** Recomputes a node's `reach` after its children have changed. */
 function reaching<Item>(branch: Branch<Item>): Branch<Item> {
   branch.reach = further(further(branch.end, branch.left), branch.right);
   return branch;
@@ -116,7 +115,7 @@ function compare(start: string, end: string | null, branch: Branch<unknown>): nu
   return branch.end === null || (end !== null && end < branch.end) ? -1 : 1;
 }
 
-/** As good as random, and the same in every run (the mixing step of SplitMix). */
+/** Returns a deterministic pseudo-random priority, using the mixing step of SplitMix. */
 function scatter(n: number): number {
   let mixed = Math.imul(n, 0x9e3779b1);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

@@ -1,15 +1,15 @@
 import type { Watcher } from "./watcher.js";
 
-/** Watches that are looked at in one tick, at most. */
+/** The maximum number of watchers checked per tick. */
 const PER_TICK = 500;
 
 /**
- * Sends progress marks to watches that asked for them and were told nothing for an interval, so that a client whose
- * watch sees little can resume from what is not compacted (F6).
+ * Sends a progress mark to each watch that requested them and had no event for an interval. The client of a quiet watch
+ * can then resume from a revision that has not been compacted (F6).
  */
 export class ProgressMarks {
   readonly #intervalMs: number;
-  /** When each is looked at next, in ms; the first one is due first. */
+  /** The time of each watcher's next check, earliest first. */
   readonly #due = new Map<Watcher, number>();
 
   constructor(intervalMs: number) {
@@ -24,7 +24,7 @@ export class ProgressMarks {
     this.#due.delete(watcher);
   }
 
-  /** @param seen the last revision of which a watch has seen everything. */
+  /** @param seen returns the revision up to which a watcher has received every event. */
   tick(nowMs: number, seen: (watcher: Watcher) => number): void {
     let looks = 0;
     for (const [watcher, dueMs] of this.#due) {

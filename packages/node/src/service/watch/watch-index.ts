@@ -1,12 +1,12 @@
 import type { Change } from "@raftkv/store";
 import { IntervalTree } from "./interval-tree.js";
 
-/** The keys that a watch asks for, as latin1 names. */
+/** The key or range of a watch, as latin1 strings. */
 export type WatchedKeys =
   | { readonly kind: "key"; readonly name: string }
   | { readonly kind: "range"; readonly start: string; readonly end: string | null };
 
-/** Finds the watches that a change concerns: the work is that of the change, however many there are (F6). */
+/** Finds the watches that match a change without scanning all watches (F6). */
 export class WatchIndex<Item extends { readonly keys: WatchedKeys }> {
   readonly #keys = new Map<string, Set<Item>>();
   readonly #ranges = new IntervalTree<Item>();
@@ -32,7 +32,7 @@ export class WatchIndex<Item extends { readonly keys: WatchedKeys }> {
     if (all?.delete(item) === true && all.size === 0) this.#keys.delete(keys.name);
   }
 
-  /** What each of those that `takes` it is to see of `changes`, in their order. */
+  /** Returns, for each item, the changes that fall within its keys and pass `takes`, in order. */
   matching(changes: readonly Change[], takes: (item: Item, change: Change) => boolean): Map<Item, Change[]> {
     const found = new Map<Item, Change[]>();
     for (const change of changes) {

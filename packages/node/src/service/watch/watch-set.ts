@@ -16,18 +16,20 @@ export interface WatchSetOptions {
   readonly onDenied: (denial: RequestRefusal) => void;
   readonly answered: Pick<AnsweredWrites, "revision">;
   readonly replay: WatchGroup["replay"];
-  /** Why the client may have no more watches over all of its sets; null when it may. */
+  /** Returns a refusal if the client has reached its limit of watches across all sets, otherwise null. */
   readonly whyNoMore: () => RequestRefusal | null;
-  /** The number of watches has changed by so much. */
   readonly onCount: (change: 1 | -1) => void;
   readonly onClosed: (set: WatchSet) => void;
 }
 
-/** The watches of another protocol whose events leave by one way. */
+/** A group of one protocol's watches that share a sink. */
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;
-  /** By the borrower's ids. Each has another id among the node's watches, since a cancelled one stays there for a moment. */
+  /**
+   * The watchers by the protocol's ids. Each also has an internal id, because cancellation is deferred and ids are
+   * reused.
+   */
   readonly #watchers = new Map<number, Watcher>();
   #lastId = 0;
   #closed = false;
@@ -75,7 +77,7 @@ export class WatchSet implements WatchGroup, EventSink {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
     this.#forget(watchId);
-    // The borrower may cancel while it is told events, when the node's lists of watches must not change.
+    // The protocol may cancel during event delivery, when the node's lists of watchers must not change.
     queueMicrotask(() => this.#options.watches.cancel(watcher.watchId, this));
   }
 
@@ -111,7 +113,7 @@ export class WatchSet implements WatchGroup, EventSink {
       tell: (events, moreOfRevision) => {
         if (isOpen()) this.#sink.tell(watchId, events, moreOfRevision);
       },
-      // The borrower makes its own marks, of `seenThrough` and `syncedRevision`.
+      // The protocol builds its own progress marks from `seenThrough` and `syncedRevision`.
       progress: () => undefined,
       denied: (denial) => {
         if (!isOpen()) return;

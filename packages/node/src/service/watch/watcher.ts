@@ -7,20 +7,19 @@ import type { KeptAccount } from "../../pace/kept-bytes.js";
 import type { ChangeEvents } from "./change-events.js";
 import type { WatchedKeys } from "./watch-index.js";
 
-/** Events go out in pieces of about so many bytes; after each it is looked whether the client reads them. */
+/** Events are sent in pieces of about this size, with a check for backpressure after each piece. */
 const PIECE_BYTES = 256 * 1024;
 
-/** The way by which the events of some watches leave. */
+/** The destination of the events of one or more watches. */
 export interface EventSink {
-  /** What was sent and is still in this process, since the client does not read it. */
+  /** The bytes that are still buffered in this process because the client has not read them. */
   readonly unsentBytes: number;
-  /** Whose watches begin now; nobody's if it is absent. */
+  /** The login that new watches run under. Absent for an anonymous client. */
   readonly login?: Login;
-  /** It counts the keys of the watches. */
+  /** The memory account that the watches' keys are charged to. */
   readonly kept?: KeptAccount;
 }
 
-/** What a watch asks for. */
 export type WatchParameters = Omit<WatchRequest, "op" | "requestId" | "deadlineMs">;
 
 /** The part of a watch that depends on its protocol. */
@@ -38,12 +37,12 @@ export interface EventForm<Event = unknown> {
 }
 
 /**
- * Where a watch stands. `live`: it has seen all that was told, and is told what comes as it is applied. `behind`: it is
- * read to from the store. `blocked`: as behind, but its client does not read. `ended`: it gets nothing any more.
+ * A `live` watcher is up to date, and gets events as entries are applied. A `behind` watcher is replaying history from
+ * the store. A `blocked` watcher is behind and paused, because its client is not reading.
  */
 export type WatcherState = "live" | "behind" | "blocked" | "ended";
 
-/** One watch: which changes it wants, where it stands, and what its client was told. Costs the same however slow it is (F6). */
+/** One watch: its filter and its position. It buffers no events, so a slow watch uses no extra memory (F6). */
 export class Watcher {
   readonly watchId: number;
   readonly sink: EventSink;
@@ -57,17 +56,17 @@ export class Watcher {
   readonly #wantPrevious: boolean;
   readonly #unsentBytesMax: number;
   state: WatcherState = "live";
-  /** The first change that it has not seen, unless it is live: everything before it was seen then, and maybe more. */
+  /** The position of the first undelivered change. It is not advanced while the watcher is live. */
   #revision: number;
   #sub = 0;
-  /** Its client knows that nothing at or below this will follow, or has a part of it. */
+  /** The latest revision that the client has received in an event or a progress mark. */
   #promised: number;
-  /** Something was sent since this was last asked. */
+  /** True if events have been sent since the last progress check. */
   #spoke = false;
 
   /**
-   * @param request its `fromRevision` is the first revision that it is to see, never 0.
-   * @param unsentBytesMax how much may be unsent of its sink before it gets no more.
+   * @param request its `fromRevision` is the first revision to deliver, and must not be 0.
+   * @param unsentBytesMax the watcher is paused while its sink has more unsent bytes than this.
    */
   constructor(request: WatchParameters, sink: EventSink, form: EventForm, unsentBytesMax: number) {
     const { fromRevision } = request;
@@ -96,31 +95,30 @@ export class Watcher {
     return { start: Buffer.from(start, "latin1"), end: end === null ? null : Buffer.from(end, "latin1") };
   }
 
-  /** See `EventForm`. */
   get takesFloor(): boolean {
     return this.#form.takesFloor;
   }
 
-  /** Too much of what was sent to its client is unread. */
+  /** True while the client has too many unread bytes. */
   get isFull(): boolean {
     return this.sink.unsentBytes > this.#unsentBytesMax;
   }
 
-  /** Whether it is to see a change. Not which were left out on the way to it: that is for whoever calls. */
+  /** Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. */
   takes({ kind, revision, sub }: Change): boolean {
     if (revision < this.#revision || (revision === this.#revision && sub < this.#sub)) return false;
     return kind === "put" ? this.#wantsPut : this.#wantsDelete;
   }
 
-  /** It has seen everything before this. */
+  /** Sets the position: every change before `revision` and `sub` has been delivered. */
   seenBefore(revision: number, sub = 0): void {
     this.#revision = revision;
     this.#sub = sub;
   }
 
   /**
-   * Sends changes that it takes, those in [from, to), in order. Returns up to where: the sink is full when that is not `to`, and it
-   * has to go on there, maybe in the middle of a transaction.
+   * Sends `changes[from, to)` in order, and returns the index of the first unsent change. A result below `to` means
+   * that the sink is full, and delivery must resume there, possibly in the middle of a transaction.
    */
   deliver(changes: readonly Change[], changeEvents: ChangeEvents, from = 0, to = changes.length): number {
     let piece: unknown[] = [];
@@ -144,26 +142,26 @@ export class Watcher {
     return to;
   }
 
-  /** Promises that nothing at or below `revision` will follow, if its client does not know that. */
+  /** Sends a progress mark for `revision`, unless the client already has that revision or is not reading. */
   promise(revision: number): void {
     if (revision <= this.#promised || this.isFull) return;
     this.#promised = revision;
     this.#form.progress(revision);
   }
 
-  /** Whether anything was sent since the last call. */
+  /** Returns true if events have been sent since the last call. */
   takeSpoke(): boolean {
     const spoke = this.#spoke;
     this.#spoke = false;
     return spoke;
   }
 
-  /** What it has still to see was compacted. */
+  /** Notifies the client that revisions it still needs have been compacted. */
   compacted(floor: number, message: string): void {
     this.#form.compacted(floor, message);
   }
 
-  /** Its user may not read its keys any more. */
+  /** Notifies the client that its user may no longer read the watched keys. */
   denied(denial: RequestRefusal): void {
     this.#form.denied(denial);
   }

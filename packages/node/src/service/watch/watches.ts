@@ -12,32 +12,33 @@ import { WatchIndex } from "./watch-index.js";
 import { Watcher, keptBytesOf } from "./watcher.js";
 import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
 
-/** Changes whose watches are looked up at one time. */
+/** The number of changes that are matched against the watches at a time. */
 const SLICE_CHANGES = 256;
-/** Events that are sent while the entries behind them wait; the watches that would get more are behind then (C5). */
+/**
+ * The limit on events sent per applied batch, because delivery delays later entries. The rest is replayed later (C5).
+ */
 const EVENTS_PER_BATCH = 4_096;
 
-/** What is watched. */
 export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChanges">;
 
 export interface WatchesOptions {
-  /** How much a connection may leave unread before its watches get no more. */
+  /** A connection's watches are paused while it has more unsent bytes than this. */
   readonly unsentBytesMax: number;
   readonly progressMs: number;
-  /** The store that serves; null when there is none, also for the moment in which a snapshot takes its place (S10). */
+  /** Returns the store, or null if there is none or a snapshot is being installed (S10). */
   readonly store: () => WatchedStore | null;
-  /** Those of that store; null when there are none to be known. */
+  /** Returns the store's users, or null if they are unknown. */
   readonly users: () => UsersView | null;
   readonly onDenied: (login: Login | undefined, denial: RequestRefusal) => void;
-  /** Why this node serves no watch; null when it does, or will as soon as there is a store. */
+  /** Returns a refusal if this node cannot serve watches. Returns null if the store is only briefly unavailable. */
   readonly whyNot: () => RequestRefusal | null;
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * All watches of this node (F6). Every replica serves them out of its own store. Live ones are told what was applied,
- * once its results may be told (C8), in the turn in which the store says so; `publishedRevision` is how far that is. All others read the store
- * from where they stand until they have reached `publishedRevision`. Since either step is one turn, nothing is left out and nothing comes twice.
+ * All watches of this node, served from its own store (F6). Live watchers get each batch in the turn in which the store
+ * publishes it (C8). The others replay history until they reach `publishedRevision`, and then go live. Publishing and
+ * going live each happen within one event-loop turn, so no event is lost or duplicated.
  */
 export class Watches {
   readonly #options: WatchesOptions;
@@ -48,11 +49,11 @@ export class Watches {
   readonly #blocked = new Map<EventSink, Set<Watcher>>();
   #size = 0;
   #eventsSent = 0;
-  /** The last revision whose results may be told. */
+  /** The last revision that may be sent to clients. */
   #published = 0;
-  /** The last revision that all live watches have: it is below `#published` while they are being told. */
+  /** The last revision delivered to all live watchers. It is below `#published` only during delivery. */
   #delivered = 0;
-  /** The users by which all watches were judged last. */
+  /** The version of the users against which all watches were last authorized. */
   #judged: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: WatchesOptions) {
@@ -77,12 +78,11 @@ export class Watches {
     });
   }
 
-  /** Watches that are open. */
   get size(): number {
     return this.#size;
   }
 
-  /** Those among them that have not seen all that was told. */
+  /** The number of watches that have not reached the published revision. */
   get behind(): number {
     let blocked = 0;
     for (const watchers of this.#blocked.values()) blocked += watchers.size;
@@ -97,12 +97,12 @@ export class Watches {
     return this.#published;
   }
 
-  /** The last revision of which a watch has seen everything. */
+  /** Returns the revision up to which the watcher has received every event. */
   seenThrough(watcher: Watcher): number {
     return watcher.state === "live" ? this.#delivered : watcher.revision - 1;
   }
 
-  /** Whether the live watches are in the middle of a batch. */
+  /** True while a batch is being delivered to the live watchers. */
   get isTelling(): boolean {
     return this.#delivered < this.#published;
   }
@@ -116,16 +116,16 @@ export class Watches {
     if (watcher !== undefined) this.#cancel(watcher);
   }
 
-  /** The connection is gone, and so is everything that it watched. */
+  /** Cancels all watches of a closed connection. */
   disconnected(sink: EventSink): void {
     const watchers = this.#bySink.get(sink);
     if (watchers !== undefined) for (const watcher of watchers.values()) this.#cancel(watcher);
   }
 
   /**
-   * The results of everything that is applied may be told now: after the opening of the store, after each batch, and
-   * after a snapshot took the store's place. Finds what the store did not tell: a snapshot, or a batch that was
-   * under way when the first watch came.
+   * Publishes everything that has been applied. Called after the store opens, after each batch and after a snapshot is
+   * installed. It also picks up changes that `onChanges` did not report: a snapshot, or a batch that was in progress
+   * when the first watch was opened.
    */
   applied(): void {
     const store = this.#options.store();
@@ -151,19 +151,19 @@ export class Watches {
     this.#progress.tick(nowMs, (watcher) => this.seenThrough(watcher));
   }
 
-  /** Why no watch can begin; null when one can. */
+  /** Returns a refusal if no watch can be opened now. */
   whyNot(): RequestRefusal | null {
     return this.#options.whyNot();
   }
 
-  /** Why the keys of one more watch cannot be kept; null when they can (C7). */
+  /** Returns a refusal if the range's keys would exceed the sink's memory limit (C7). */
   whyNoRoom(range: KeyRange, { kept }: EventSink): RequestRefusal | null {
     if (kept === undefined) return null;
     const message = kept.whyNoRoom(keptBytesOf(range));
     return message === null ? null : { code: "TOO_LARGE", message, limit: kept.bytesMax };
   }
 
-  /** Why a login may not watch a range now; null when it may. */
+  /** Returns a denial if the login may not watch the range. */
   denialOf(range: KeyRange, login: Login | undefined): RequestRefusal | null {
     const users = this.#options.users();
     if (users !== null) return authorize(range, login, users);
@@ -172,8 +172,8 @@ export class Watches {
   }
 
   /**
-   * Ends the watches that have lost their permission. It comes before every advance of `publishedRevision`, beyond which no watch is given anything, so
-   * none gets an event from behind the change, be it live, catching up or behind a snapshot (A2).
+   * Cancels the watches whose users have lost read permission. This runs before every advance of `publishedRevision`,
+   * so no watch, live or replaying, receives an event that follows the permission change (A2).
    */
   #endDenied(): void {
     const users = this.#options.users();
@@ -191,7 +191,7 @@ export class Watches {
     }
   }
 
-  /** Begins a watch under an id that is free at its sink. It is told nothing before this returns. */
+  /** Opens a watch. Its id must be unused on the sink. No event is delivered before this method returns. */
   begin(request: WatchParameters, sink: EventSink, form: EventForm): Watcher {
     const { fromRevision } = request;
     const from = fromRevision === 0 ? this.#published + 1 : fromRevision;
@@ -211,7 +211,7 @@ export class Watches {
     return watcher;
   }
 
-  /** Nothing is made of a batch's changes while nobody watches. */
+  /** Subscribes to the store only while there are watches, so that the store need not build changes otherwise. */
   #attach(): void {
     const store = this.#options.store();
     if (store !== null) store.onChanges = this.#size > 0 ? this.#changed : null;
@@ -237,7 +237,7 @@ export class Watches {
   #tellLive(changes: readonly Change[], events: ChangeEvents): void {
     let left = EVENTS_PER_BATCH;
     for (let at = 0, end = 0; at < changes.length; at = end) {
-      // A revision that is cut in two would be told in two pieces.
+      // Slices end at a revision boundary, so that a transaction is not delivered in two pieces.
       end = endOfRevision(changes, at + SLICE_CHANGES);
       const matching = this.#live.matching(changes.slice(at, end), (watcher, change) =>
         watcher.takes(change),
@@ -255,7 +255,7 @@ export class Watches {
     }
   }
 
-  /** Live ones were not told what came up to `revision`: they read it. */
+  /** Makes the live watchers replay the revisions up to `revision`, which were never delivered to them. */
   #missed(revision: number): void {
     const next = this.#published + 1;
     for (const watchers of this.#bySink.values()) {
@@ -268,7 +268,7 @@ export class Watches {
     }
   }
 
-  /** Where it belongs by what it has seen and by what its client reads. */
+  /** Makes the watcher live, blocked or behind, depending on its position and its client's backlog. */
   #place(watcher: Watcher): void {
     if (watcher.revision > this.#published) this.#goLive(watcher);
     else if (watcher.isFull) this.#block(watcher);
@@ -306,7 +306,7 @@ export class Watches {
     this.#ended(watcher);
   }
 
-  /** It stands in no list any more but those of the connection and of the marks. */
+  /** Finishes removing a watcher. The caller has already removed it from the list for its state. */
   #ended(watcher: Watcher): void {
     watcher.state = "ended";
     this.#progress.remove(watcher);
@@ -320,7 +320,7 @@ export class Watches {
   }
 }
 
-/** The first place at or behind `at` where another revision begins. */
+/** Returns the first index at or after `at` where a new revision starts. */
 function endOfRevision(changes: readonly Change[], at: number): number {
   let end = Math.min(at, changes.length);
   while (end < changes.length && changes[end]?.revision === changes[end - 1]?.revision) end += 1;

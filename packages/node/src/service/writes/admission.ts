@@ -16,22 +16,22 @@ import { growsStore } from "./grows-store.js";
 /** A client's write holds a permit for its bytes at the node that received it, until it is answered (C2). */
 type PermitHolder = ClientProposal | WriteCall;
 
-/** What may wait beside as much again as may be in flight: so that a small budget still has a queue. */
+/** The queue may hold the in-flight limit plus this many bytes, so that even a small budget has a useful queue. */
 const WAITING_BYTES = 16 * 1024 * 1024;
 
 export interface WriteAdmissionOptions {
-  /** Bytes that may be in flight over the whole node; at least the largest single write (C2). */
+  /** The node's limit on bytes of writes in flight. It is at least the size of the largest write (C2). */
   readonly limitBytes: number;
-  /** The group that takes the writes; null while there is none. */
+  /** Returns null until the group is open. */
   readonly group: () => Group | null;
   readonly serving: () => ServingGroup | null;
   readonly space: WriteSpace;
 }
 
-/** The disk's room, as far as a client's write needs it (W12). */
+/** The free disk space, as write admission sees it (W12). */
 export interface WriteSpace {
   readonly admits: boolean;
-  /** Whether what a client's write may not take has room left: for what grows nothing. */
+  /** True while the reserve still has room for writes that do not grow the store. */
   readonly takesEntries: boolean;
   readonly freeBytes: number;
   readonly neededBytes: number;
@@ -39,8 +39,8 @@ export interface WriteSpace {
 }
 
 /**
- * Every write of a client is admitted once, at the leader: it waits for the log format (F10) and the cluster's time (F11), and
- * is refused if the disk is full (W12). Reads and replicated entries never pass here.
+ * Admits each client write once, on the leader. A write waits for the log format (F10) and the cluster's time (F11),
+ * and is refused if the disk is full (W12). Reads and replicated entries bypass admission.
  */
 export class WriteAdmission {
   readonly budget: ByteBudget<PermitHolder>;
@@ -85,7 +85,9 @@ export class WriteAdmission {
     this.#calendarGate.tick(nowMs);
   }
 
-  /** Redirects the waiting writes. Those that are in the log already wait for their outcome. */
+  /**
+   * Redirects the queued writes to the new leader. Writes that are already in the log keep waiting for their outcome.
+   */
   leadershipLost(leader: LeaderHint | null): void {
     this.#refuseWaiting((write) => write.needsLeader, notLeader(leader));
   }

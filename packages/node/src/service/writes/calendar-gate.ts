@@ -7,12 +7,12 @@ import { entryBytes } from "../../group/writes/entry-bodies.js";
 import { overloaded } from "../../base/refusals.js";
 import type { ServingGroup } from "../../group/serving.js";
 
-/** Writes that wait hold no permit yet, so they have a bound of their own (C2). */
+/** Queued writes hold no permit yet, so they need their own size limit (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
- * Gives writes the cluster's time (F11). A new leader needs a round trip to learn it, and until then a write that depends on it waits. Writes
- * behind such a one wait too, so that they keep their order.
+ * Stamps writes with the cluster's time (F11). A new leader needs a round trip to learn the time, and writes that
+ * depend on it are queued until then. Later writes queue behind them to preserve the order.
  */
 export class CalendarGate {
   readonly #serving: () => ServingGroup | null;
@@ -54,7 +54,7 @@ export class CalendarGate {
     }
   }
 
-  /** Admission refuses at a node that does not lead, and names the leader. */
+  /** The gate is open on a non-leader, so that admission can refuse the write with a leader hint. */
   #isOpen(): boolean {
     const group = this.#serving()?.group;
     return group === undefined || !group.leads || !group.hasData || group.time.isSettled;
@@ -70,7 +70,7 @@ export class CalendarGate {
   }
 }
 
-/** A renewal never waits, or a wall clock could end a lease (F5). */
+/** Renewals never queue, because a wall-clock problem must not cause a lease to expire (F5). */
 function isRenewal({ kind }: Command): boolean {
   return kind === "leaseKeepAlive" || kind === "sessionKeepAlive";
 }
@@ -91,7 +91,7 @@ function needsCalendar(command: Command | Op): boolean {
   }
 }
 
-/** The time travels in the command, so that all replicas give the same timestamp (F1). */
+/** The time is stored in the command, so that all replicas apply the same timestamp (F1). */
 function stamped(command: Command, nowMs: number): Command {
   if (command.kind === "streamChange") return { ...command, nowMs };
   if (command.kind === "append") return stampedAppend(command, nowMs);

@@ -6,9 +6,9 @@ import { overloaded, unavailable } from "../../base/refusals.js";
 import { readableData } from "../../group/serving.js";
 import type { ServingGroup } from "../../group/serving.js";
 
-/** The members of a new cluster tell their formats within this time, even on a busy machine. */
+/** The members of a new cluster report their log formats within this time, even on a busy machine. */
 const WAIT_MS_MAX = 4_000;
-/** Writes that wait hold no permit yet, so they have a bound of their own (C2). */
+/** Queued writes hold no permit yet, so they need their own size limit (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 const NOT_UPGRADED: RequestRefusal = {
@@ -22,16 +22,15 @@ interface Waiting {
 }
 
 /**
- * Keeps commands out of the log that a member might not understand (F10). A new cluster raises its format in its first moments, so such a
- * command waits for a while before it is refused.
+ * Keeps a command out of the log if some member might not understand it (F10). A new cluster raises its log format
+ * shortly after it starts, so such a command is queued for a while before it is refused.
  */
 export class FormatGate {
   readonly #serving: () => ServingGroup | null;
   readonly #admit: (proposal: LogProposal) => void;
-  /** In the order of arrival. */
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  /** The format never falls. */
+  /** Once open, the gate stays open, because the log format never decreases. */
   #isOpen = false;
 
   constructor(serving: () => ServingGroup | null, admit: (proposal: LogProposal) => void) {
@@ -60,14 +59,17 @@ export class FormatGate {
     const serving = this.#serving();
     const data = readableData(serving);
     this.#isOpen = data !== null && data.machine.settings.logFormat >= STREAMS_FORMAT;
-    // Admission refuses at a node that does not lead, and names the leader.
+    // On a non-leader the writes pass, so that admission can refuse them with a leader hint.
     if (this.#isOpen || serving?.group.leads === false)
       for (const { proposal } of this.#take(() => true)) this.#admit(proposal);
     else if (data === null) this.#refuse(() => true, unavailable("this node has no data to write to"));
     else if (this.#waiting.length > 0) this.#refuseHopeless(data.group.formatOfAll, nowMs);
   }
 
-  /** A raise that every member can follow is waited for until the deadline, and an older member is not waited for at all. */
+  /**
+   * Refuses the writes that should wait no longer. They wait until their deadline if all members support the format,
+   * briefly if that is still unknown, and not at all if a member is too old.
+   */
   #refuseHopeless(formatOfAll: number | null, nowMs: number): void {
     if (formatOfAll === null) this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);
     else if (formatOfAll < STREAMS_FORMAT) this.#refuse(() => true, NOT_UPGRADED);

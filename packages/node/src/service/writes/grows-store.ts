@@ -1,9 +1,9 @@
 import type { Command, Op } from "@raftkv/fsm";
 
 /**
- * Whether a write leaves more behind than it takes away: what a full disk is no place for (W12). Deletions and compactions are how an
- * operator makes room, and a lease or a session whose keep-alives were refused would end, with all of its keys, while its
- * client is alive (F5). The command line opens a session for each of them.
+ * Returns true if a write needs more disk space, and so must be refused on a full disk (W12). Deletes and compactions
+ * are allowed because they free space, and sessions because the command line opens one to run them. Keep-alives are
+ * allowed because a live client's lease would otherwise expire and take its keys with it (F5).
  */
 export function growsStore(command: Command, hasStream: (name: Uint8Array) => boolean): boolean {
   switch (command.kind) {
@@ -17,7 +17,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "txn":
       return [...command.then, ...command.else].some(puts);
     case "streamChange":
-      // The settings of a stream that is there take no further room, and a lower limit makes some.
+      // Changing an existing stream's settings needs no space, and lowering its limits frees some.
       if (command.change.kind === "create") return !hasStream(command.name);
       return command.change.kind === "fence";
     case "streamUpkeep":
