@@ -120,8 +120,11 @@ export abstract class ReadableStore {
   /** Throws if the store is closed or has failed. */
   protected abstract assertServing(): void;
 
-  /** Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. */
-  protected abstract failIfCorrupt(error: unknown): unknown;
+  /**
+   * Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. The name is part
+   * of the released interface.
+   */
+  protected abstract noticed(error: unknown): unknown;
 
   /** Returns the group's key count for a lease, or null if the group does not track it. */
   protected abstract countedKeys(lease: number): number | null;
@@ -354,7 +357,7 @@ export abstract class ReadableStore {
     try {
       return read(this.parts, key, revision);
     } catch (error) {
-      throw this.failIfCorrupt(error);
+      throw this.noticed(error);
     }
   }
 
@@ -365,7 +368,7 @@ export abstract class ReadableStore {
     } catch (error) {
       // If the store was closed or failed during the read, that is the more useful error.
       this.assertServing();
-      throw this.failIfCorrupt(error);
+      throw this.noticed(error);
     }
   }
 

@@ -221,7 +221,7 @@ export class Store extends ReadableStore {
     try {
       mutate(batch, this.#directState, mutations);
     } catch (error) {
-      throw this.failIfCorrupt(error);
+      throw this.noticed(error);
     }
     const { revision } = batch;
     await this.#apply(true);
@@ -277,7 +277,7 @@ export class Store extends ReadableStore {
       const state = collectState(this.sampleState());
       const { collected } = this.#collector;
       const onClosed = this.parts.pins.snapshotOpened();
-      const onError = (error: unknown): unknown => this.failIfCorrupt(error);
+      const onError = (error: unknown): unknown => this.noticed(error);
       const position = { ...this.parts.position, collected };
       return new SnapshotReader({ source, position, state, onClosed, onError });
     } finally {
@@ -374,7 +374,7 @@ export class Store extends ReadableStore {
     return this.#group?.smallState() ?? new Map(this.#directState);
   }
 
-  protected override failIfCorrupt(error: unknown): unknown {
+  protected override noticed(error: unknown): unknown {
     const classified = levelFailure(this.parts.database.location, error);
     if (!(classified instanceof StoreCorruptError)) return error;
     this.fail(classified);
