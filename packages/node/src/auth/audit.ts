@@ -13,10 +13,7 @@ export interface Actor {
   readonly remote: string;
 }
 
-/**
- * Logs changes to users and denied requests on the node that received them. No line contains a password, a hash or a
- * ticket (A6).
- */
+/** Logs the user changes and denials of this node's clients. It never logs a password, hash or ticket (A6). */
 export class Audit {
   readonly #logger: Logger;
   readonly #lines: RepeatedLines;

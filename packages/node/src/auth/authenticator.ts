@@ -21,9 +21,7 @@ export interface Authenticator {
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
   /** Returns true if the login's user has since been deleted or has changed password. */
   isVoid(login: Login): boolean;
-  /**
-   * Queues a password check. A wrong password is not an error while authentication is off. See `Attempt.legacyForm`.
-   */
+  /** Queues a password check, which cannot fail while authentication is off. See `Attempt.legacyForm`. */
   login(
     base: Login,
     name: string,

@@ -11,10 +11,7 @@ import { snapshotRefusal } from "./snapshot-guard.js";
 
 const COLON = 0x3a;
 
-/**
- * Authorizes an HTTP request by its `authorization` header (RFC 7617, RFC 6750) or its certificate. Returns null if the
- * request is allowed.
- */
+/** Authorizes a request by its `authorization` header (RFC 7617, 6750) or certificate. Returns null if allowed. */
 export async function httpRefusal(
   request: IncomingMessage,
   url: URL,

@@ -5,9 +5,7 @@ import { authorize } from "./authorize.js";
 import type { Login } from "./login.js";
 import { quoted, shownName, storedName } from "./names.js";
 
-/**
- * Answers a query about users and roles. It authorizes first, so a denial does not reveal whether a name exists (A3).
- */
+/** Answers a query about users and roles. It authorizes first, so a denial does not reveal names (A3). */
 export function answerQuery(
   query: AuthQuery,
   login: Login | undefined,

@@ -39,9 +39,7 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/**
- * The cluster id is signed too, so tickets from a restored copy, which has the same keys, do not work on the original.
- */
+/** The cluster id is signed because a restored copy has the same keys, and its tickets must not work here. */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

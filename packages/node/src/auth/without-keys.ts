@@ -1,6 +1,4 @@
-/**
- * Error reports show keys in quotes or in hex. A key can contain anything, so this matches from the first to the last.
- */
+/** Matches from a report's first quoted or hex key to its last, because a key can contain any character. */
 const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 
 /** Removes the keys from an error report, for clients that may lack permission to read them (A3). */

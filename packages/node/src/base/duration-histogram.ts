@@ -6,10 +6,7 @@ const BOUNDS_SECONDS = [
 ];
 const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
-/**
- * A Prometheus histogram of durations. Every write is observed, so it counts in a plain array and builds the samples
- * only at scrape time.
- */
+/** A Prometheus histogram of durations. It counts in a plain array, because every write is observed. */
 export class DurationHistogram {
   /** One count per bound, plus the `+Inf` bucket. */
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);

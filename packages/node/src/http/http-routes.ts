@@ -213,10 +213,7 @@ async function snapshot(
   json(response, 503, { error: "this node saves as many snapshots as it may at one time: ask later" });
 }
 
-/**
- * Returns a function that runs hash requests one at a time, because each reads the whole store. A request is skipped if
- * its client has disconnected.
- */
+/** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */
 function takingTurns(): <T>(request: IncomingMessage, act: () => Promise<T>) => Promise<T | null> {
   let last: Promise<unknown> = Promise.resolve();
   return (request, act) => {

@@ -15,10 +15,7 @@ const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, a
 }));
 const CODES = [...NUMBERED, ...DENIALS];
 
-/**
- * Counts replies by operation and errors by code. Each reply is counted as it is sent, so the counts match the clients'
- * view.
- */
+/** Counts the replies sent to clients, by operation or error code. */
 export class ClientTraffic {
   readonly #answers = new Float64Array(Math.max(...OPERATIONS.map(([, op]) => op)) + 1);
   readonly #refusals = new Float64Array(Math.max(...CODES.map(({ wire }) => wire)) + 1);

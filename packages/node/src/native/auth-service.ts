@@ -81,9 +81,7 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /**
-   * Authorizes a request about members or leadership, then calls `serve`. Only the leader executes and authorizes it.
-   */
+  /** Calls `serve` if the request about members or leadership is allowed. Only the leader authorizes it. */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;

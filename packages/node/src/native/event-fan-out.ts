@@ -22,9 +22,7 @@ export class EventFanOut {
   #deliveries: Delivery[] = [];
   /** The latest delivery that begins with each event. */
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /**
-   * The index of each watch's latest delivery. A watch never joins an earlier one, so its events stay in order (F6).
-   */
+  /** The index of each watch's latest delivery. Joining an earlier one would reorder its events (F6). */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 

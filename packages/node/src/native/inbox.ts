@@ -7,9 +7,7 @@ import type { Throttled } from "../service/scheduling/request-throttle.js";
 import { isBulkWrite } from "./kept-requests.js";
 import { withTimeLeft } from "../service/time-left.js";
 
-/**
- * An invalid request costs more than a valid one and does no useful work, so the throttle counts it this many times.
- */
+/** The throttle counts an invalid request this many times, because it is costly and does no useful work. */
 const REFUSED_WEIGHT = 8;
 
 /** A frame of this size occupies every node's log and store for milliseconds, so it goes through the throttle. */

@@ -67,17 +67,13 @@ export class KeepAlive {
     this.#pings = 0;
   }
 
-  /**
-   * Called while the node has paused the socket and cannot answer pings. Sends a pong to show that the node is alive.
-   */
+  /** Sends a pong to show that the node is alive while it has paused the socket and cannot read pings. */
   notListening(nowMs: number): void {
     this.#heardAtMs = nowMs;
     this.#webSocket.pong();
   }
 
-  /**
-   * Returns the reason to drop the client, or null. Pings the client once it has been silent for half of `silenceMs`.
-   */
+  /** Returns the reason to drop the client, or null. Sends a ping after half of `silenceMs`. */
   silence(
     nowMs: number,
     wasAsleep: boolean,
@@ -105,9 +101,7 @@ export class KeepAlive {
     return this.#pings <= PINGS_MAX;
   }
 
-  /**
-   * Records a ping or pong. Its bytes are excluded from `partialBytes`, where they would add up on an idle connection.
-   */
+  /** Records a ping or pong, and excludes its bytes from `partialBytes`. */
   #heardWhole(data: Buffer): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage += CONTROL_HEAD_BYTES + data.length;

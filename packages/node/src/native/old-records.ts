@@ -11,10 +11,7 @@ const SECONDS_LIKELY_BELOW = 1e11;
 /** A connection gets one warning per stream, for at most this many streams. */
 const WARNINGS_MAX = 100;
 
-/**
- * Warns a client that appends records older than their stream's retention period. The records are accepted, because the
- * client may be backfilling on purpose.
- */
+/** Warns about appended records that are past their stream's retention. They may be a deliberate backfill. */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
   /** The ids of the streams that each connection has been warned about. */

@@ -198,10 +198,7 @@ export class ClientAddress implements Entrance {
     this.lines.warn(kind, { remote }, `cut a client: ${why}`);
   }
 
-  /**
-   * Asks the connected clients to move to other nodes. The port stays open, so new clients get an error with the
-   * reason.
-   */
+  /** Asks the connected clients to move to other nodes. The port stays open to explain why to new clients. */
   disconnect(): void {
     void this.#native?.goAway("the node does not serve");
     this.handler.goAway();

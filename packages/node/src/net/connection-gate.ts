@@ -227,10 +227,7 @@ export class ConnectionGate {
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);
   }
 
-  /**
-   * Rejects upgrades from browsers. Otherwise any web page could connect from inside the user's network, with the
-   * user's certificate.
-   */
+  /** Rejects browsers, or any web page could connect with the user's network access and certificate. */
   #pageRefusal({ headers, socket }: IncomingMessage): string | null {
     if (headers.origin === undefined) return null;
     const { lines, onTurnedAway } = this.#options;

@@ -28,9 +28,7 @@ class Request extends IncomingMessage {
   }
 }
 
-/**
- * Creates the HTTP server for one address, with TLS if `certificates` is given. A ConnectionGate adds its listeners.
- */
+/** Creates the HTTP or HTTPS server for one address. A ConnectionGate adds the request listeners. */
 export function createHttpServer(
   handshakeMs: number,
   certificates: LiveCertificates | null,

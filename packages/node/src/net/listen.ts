@@ -4,10 +4,7 @@ import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 
-/**
- * Starts listening, and returns the bound address with any host name resolved.
- * @throws {ListenError} with the address and the cause, such as a port in use.
- */
+/** Starts listening, and returns the bound IP address and port. @throws {ListenError} if binding fails. */
 export async function listen(server: Server, address: HostPort): Promise<HostPort> {
   await new Promise<void>((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException): void =>

@@ -68,9 +68,7 @@ export interface Protocol {
   leaderChanged?(): void;
   /** Called at each tick once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
-  /**
-   * Called after a batch's replies and events, so they can be sent together. Not called for replies outside a batch.
-   */
+  /** Called after each batch's replies and events, to send them together. Other replies get no such call. */
   flush?(): void;
 }
 

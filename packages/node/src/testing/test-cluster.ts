@@ -31,9 +31,7 @@ export interface TestCluster {
   kill(name: string): Promise<void>;
   /** Stops the node cleanly. @throws {RangeError} if there is no such node. */
   stop(name: string): Promise<void>;
-  /**
-   * Restarts a running or stopped node with the same address and data. @throws {RangeError} if there is no such node.
-   */
+  /** Restarts a running or stopped node with its address and data. @throws {RangeError} for an unknown name. */
   restart(name: string): Promise<void>;
   /** Stops all nodes and deletes their data. Idempotent. */
   close(): Promise<void>;

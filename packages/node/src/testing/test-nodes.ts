@@ -158,10 +158,7 @@ export class TestNodes {
     }
   }
 
-  /**
-   * Stops all nodes and removes the directory. If a node fails to stop, it still removes the directory and then
-   * rejects.
-   */
+  /** Stops all nodes and removes the directory. The directory is removed even if a node fails to stop. */
   async close(): Promise<void> {
     try {
       await allOf([...this.running.keys()].map((name) => this.stop(name)));

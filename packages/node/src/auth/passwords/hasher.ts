@@ -1,9 +1,6 @@
 import { Worker } from "node:worker_threads";
 
-/**
- * Hashes one password at a time in a worker thread. Node's asynchronous `scrypt` would occupy the thread pool that the
- * log's syncs need (A7).
- */
+/** Hashes passwords in a worker thread, because Node's async `scrypt` would compete with the log's syncs (A7). */
 export class Hasher {
   readonly #priority: "normal" | "yielding";
   /** The worker starts on first use, and is restarted after a failure. */

@@ -15,9 +15,7 @@ import {
   workOf,
 } from "./scrypt.js";
 
-/**
- * After a wrong password, the queue pauses for this multiple of the hashing time, so guessing cannot use a whole core.
- */
+/** A wrong password pauses the queue for this multiple of its hashing time, so guessing cannot fill a core. */
 const REST_FACTOR = 3;
 /** The pause also delays correct passwords, so it is capped for expensive hashes and busy machines. */
 const REST_MS_MAX = 300;

@@ -22,10 +22,7 @@ export function isEmptyPassword(password: Uint8Array): boolean {
   return password.every((byte) => byte === 0);
 }
 
-/**
- * Returns a setting: the parameters and a new salt. For costs of 15 and up, `p` follows OWASP's Password Storage Cheat
- * Sheet.
- */
+/** Returns a setting: hash parameters and a new salt. From cost 15 up, `p` follows OWASP's recommendation. */
 export function newSetting(cost: number): string {
   const p = cost <= 15 ? 3 : cost === 16 ? 2 : 1;
   return format({ ln: cost, r: 8, p, salt: randomBytes(RANDOM_BYTES + 1) });

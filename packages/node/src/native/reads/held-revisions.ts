@@ -49,10 +49,7 @@ export class HeldRevisions<Owner extends object> {
     }
   }
 
-  /**
-   * Releases expired holds. If the disk is nearly full it releases all holds, so that compaction can free space (W12).
-   * A page that is being read still completes.
-   */
+  /** Releases expired holds, or all holds if the disk needs the space (W12). Running page reads still finish. */
   tick(nowMs: number, hasSpare: boolean): void {
     if (nowMs < this.#lookAtMs) return;
     this.#lookAtMs = nowMs + LOOK_MS;

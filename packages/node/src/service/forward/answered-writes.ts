@@ -37,10 +37,7 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /**
-   * Calls `onApplied` once every write acknowledged so far is applied here, or no leader is known. Calls `onLate`
-   * instead if the deadline passes first.
-   */
+  /** Calls `onApplied` once all acknowledged writes are applied or no leader is known, or `onLate` on timeout. */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();

@@ -45,9 +45,7 @@ export class ForwardConnection implements ForwardingMember {
     return this.#back.closed;
   }
 
-  /**
-   * @throws {ProtocolError | CommandFormatError} if the frame is malformed. The caller must close the connection (C6).
-   */
+  /** @throws {ProtocolError | CommandFormatError} for a malformed frame. Close the connection then (C6). */
   received(bytes: Buffer): void {
     const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();

@@ -44,10 +44,7 @@ export interface ForwardHandlerOptions {
   readonly whyNot: () => string;
 }
 
-/**
- * Executes the calls forwarded by one member. A node that is not the leader refuses them rather than forward them
- * again.
- */
+/** Executes the calls forwarded by one member. A non-leader refuses them and never forwards them again. */
 export class ForwardHandler {
   readonly #options: ForwardHandlerOptions;
   readonly #member: ForwardingMember;

@@ -22,10 +22,7 @@ export interface LentRead {
   refused(refusal: RequestRefusal): void;
 }
 
-/**
- * Adapts a `LentRead` to `Read`. If the read path finds the lease expired after the reply was sent, the read is not
- * rerun.
- */
+/** Adapts a `LentRead` to `Read`. A read that has already replied is not rerun if the lease then expires. */
 export function adaptLentRead(read: LentRead, readAgain: () => void) {
   let answeredBytes: number | null = null;
   const note = (bytes: number | null): number | null => (answeredBytes = bytes);

@@ -40,9 +40,7 @@ export interface Reader {
   readonly closed: boolean;
   /** True while the client has too many unread replies to be sent more (C7). */
   readonly isBehind: boolean;
-  /**
-   * The time of the client's last large reply: null before any reply, -Infinity after only small ones. Set by ReadPath.
-   */
+  /** The time of the last large reply: null before any reply, -Infinity after only small ones. */
   largeAnswerAtMs: number | null;
 }
 
@@ -52,9 +50,7 @@ export interface ReadContext {
   isWanted(): boolean;
 }
 
-/**
- * The protocol-specific part of a read. Exactly one of `send` and `refused` is called, unless the client disconnects.
- */
+/** A protocol's part of a read. Exactly one of `send` and `refused` is called, unless the client leaves. */
 export interface PathRead<Result = unknown> {
   readonly linearizable: boolean;
   /** Large reads queue behind each other, so that small ones never wait for them (C5). */

@@ -12,10 +12,7 @@ const EVENTS_PER_TURN = 1_024;
 /** The number of changes matched between checks of the time. A transaction is read whole, and can have 100,000 (C5). */
 const CHANGES_PER_LOOK = 256;
 const LOOKING_TURN_MS = 4;
-/**
- * Limits the matches recorded for range watches to 32 MiB. A thousand watches of one large transaction would otherwise
- * need 800 MiB (C7).
- */
+/** Limits the matches held for range watches to 32 MiB. A thousand watches could otherwise need 800 (C7). */
 const NOTED_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {

@@ -8,9 +8,7 @@ const KEPT_BYTES = 1024 * 1024;
 /** The approximate size of a key's numeric fields in an event. */
 const COUNTERS_BYTES = 32;
 
-/**
- * Builds and caches the event for each change, so that watches share it. It holds the store, so it lives for one turn.
- */
+/** Caches each change's event so that watches share it. An instance is valid for one event-loop turn. */
 export class ChangeEvents {
   readonly #store: Pick<Store, "get">;
   readonly #kept = new Map<Change, EncodedEvent>();
@@ -53,9 +51,7 @@ export class ChangeEvents {
     this.#keptBytes = 0;
   }
 
-  /**
-   * Reads the key just before the change. Its own last revision may be compacted even though that version is readable.
-   */
+  /** Reads at `revision - 1`, which can still be readable when `previousRevision` is already compacted. */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {

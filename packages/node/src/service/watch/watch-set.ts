@@ -26,10 +26,7 @@ export interface WatchSetOptions {
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;
-  /**
-   * The watchers by the protocol's ids. Each also has an internal id, because cancellation is deferred and ids are
-   * reused.
-   */
+  /** Keyed by the protocol's ids. Watchers have their own ids, because a cancelled one lingers briefly. */
   readonly #watchers = new Map<number, Watcher>();
   #lastId = 0;
   #closed = false;

@@ -14,9 +14,7 @@ import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
 
 /** The number of changes that are matched against the watches at a time. */
 const SLICE_CHANGES = 256;
-/**
- * The limit on events sent per applied batch, because delivery delays later entries. The rest is replayed later (C5).
- */
+/** The limit on live events per batch, because delivery delays later entries. The rest is replayed (C5). */
 const EVENTS_PER_BATCH = 4_096;
 
 export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChanges">;
