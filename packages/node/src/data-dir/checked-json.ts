@@ -3,23 +3,23 @@ import { createHash } from "node:crypto";
 const CHECKSUM = /^sha256:[\da-f]{16}$/u;
 
 /**
- * A small JSON file with a checksum of its other fields. The checksum stands on the line of the opening brace, which tells this file from one
- * that an older version has written anew: such a version keeps the field without knowing it, and moves it to a line of its own.
+ * Serializes `fields` as JSON with a checksum, which is placed on the line of the opening brace. An older version that
+ * rewrites the file keeps the stale checksum but moves it to its own line, so the two cases can be told apart.
  */
 export function checkedJson(fields: object): string {
   return `{ "checksum": "${checksumOf(fields)}",${JSON.stringify(fields, null, 2).slice(1)}\n`;
 }
 
 /**
- * Reads what `checkedJson` wrote, or what an older version wrote without a checksum that counts. White space is of no account.
- * @throws {Error} it is no JSON object, or it is not what was written.
+ * Parses the output of `checkedJson`, or a file that an older version wrote. The checksum ignores whitespace.
+ * @throws {Error} if the text is not a JSON object, or its checksum does not match.
  */
 export function parseCheckedJson(text: string): { readonly fields: object; readonly isChecked: boolean } {
   const parsed: unknown = JSON.parse(text);
   if (typeof parsed !== "object" || parsed === null) throw new Error("it holds no object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
-  // A damaged name of the field must not pass for a file that never had one.
+  // A file whose `checksum` key is damaged must not be mistaken for a file without a checksum.
   const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
   if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");

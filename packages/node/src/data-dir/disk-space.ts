@@ -10,21 +10,24 @@ export interface DiskSpaceOptions {
   readonly segmentBytes: number;
   readonly reserveBytes: number;
   readonly checkIntervalMs: number;
-  /** Bytes of writes that were taken and are not on the disk yet. */
+  /** Returns the bytes of accepted writes that have not reached the disk yet. */
   readonly inflightBytes: () => number;
   readonly logger: Logger;
-  /** Clients' writes are refused from now on. */
+  /** Called when the node starts rejecting client writes. */
   readonly onFull: () => void;
   readonly statfs?: ((path: string) => Promise<FileSystemSpace>) | undefined;
 }
 
-/** One written byte of a client stands in the log, in LevelDB's log, and in a table, before any of it goes again. */
+/** Each written byte may be stored three times at once: in the Raft log, in LevelDB's log and in a table. */
 const COPIES = 3;
 
-/** A mark that was passed is left again only a sixteenth above it, so that nothing flaps. */
+/** To prevent flapping, free space must rise this fraction above a threshold before the threshold is cleared. */
 const HYSTERESIS = 1 / 16;
 
-/** Below `spare` what may go goes, below `admit` no client's write is taken, below `append` no entry of a leader is. */
+/**
+ * Free-space thresholds. Below `spare`, optional data is deleted. Below `admit`, client writes are rejected. Below
+ * `append`, the leader's entries are dropped.
+ */
 export interface Watermarks {
   readonly spare: number;
   readonly admit: number;
@@ -32,10 +35,10 @@ export interface Watermarks {
 }
 
 /**
- * What must stay free for term and vote (a segment of the log, which is reserved as a whole) and for one checkpoint. On a
- * small file system that is half of it: LevelDB may write all that it holds anew before it removes the old. A leader's
- * mark is the higher one: what it still took in, followers with an equal disk still take from it. The mark above both leaves the
- * time of a checkpoint for something to go before writes are refused.
+ * Computes the thresholds. The node needs one whole log segment to store its term and vote, and a reserve for one
+ * checkpoint. The reserve is at most half of the file system, since LevelDB may rewrite all its data before it deletes
+ * the old files. `admit` is above `append`, so followers with equal disks can store whatever the leader accepted.
+ * `spare` is higher still, which leaves time for a checkpoint to free space before writes are rejected.
  */
 export function watermarks(
   totalBytes: number,
@@ -51,14 +54,14 @@ export function watermarks(
 }
 
 /**
- * Watches the room on the disk under the data directory, so that the log and LevelDB never meet ENOSPC (W12): that would
- * be the end of the node (W1). Looks at fixed times, and at once when what was taken since may have used up the rest.
+ * Monitors free space in the data directory, so that the log and LevelDB never hit ENOSPC (W12), which is fatal (W1).
+ * It checks periodically, and immediately when recent writes may have crossed a threshold.
  */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   readonly #statfs: (path: string) => Promise<FileSystemSpace>;
   #freeBytes = 0;
-  /** Taken since the last look. */
+  /** The estimated space used since the last check. */
   #spentBytes = 0;
   #marks: Watermarks = { spare: 0, admit: 0, append: 0 };
   #admits = true;
@@ -74,7 +77,7 @@ export class DiskSpace {
     this.#statfs = options.statfs ?? fileSystemSpace;
   }
 
-  /** Has looked once when it resolves, and looks on until `close`. */
+  /** Resolves after the first check, and keeps checking until `close`. */
   async watch(): Promise<void> {
     await this.#look();
     this.#timer = setInterval(() => void this.#look(), this.#options.checkIntervalMs);
@@ -84,31 +87,31 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
-  /** Whether clients' writes are taken. */
+  /** Whether client writes are accepted. */
   get admits(): boolean {
     return this.#admits;
   }
 
-  /** Whether a leader's entries are taken: a follower that takes none acknowledges none. */
+  /** Whether entries from the leader are accepted and acknowledged. */
   get takesEntries(): boolean {
     return this.#takesEntries;
   }
 
-  /** Whether what may go may stay. */
+  /** Whether there is enough space to keep optional data, such as spare log segments. */
   get hasSpare(): boolean {
     return this.#hasSpare;
   }
 
-  /** What a client's write needs. */
+  /** The free space required to accept client writes. */
   get neededBytes(): number {
     return Math.ceil(this.#marks.admit * (this.#admits ? 1 : 1 + HYSTERESIS));
   }
 
-  /** So many bytes of entries were taken. */
+  /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     const { admit, append } = this.#marks;
-    // Below the first mark a follower goes on taking entries, and the room goes as fast.
+    // Below `admit` a follower still accepts entries, so the next threshold must be watched just as closely.
     const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
     if (this.#freeBytes - this.#spentBytes < next) void this.#look();
   }
@@ -164,7 +167,7 @@ export class DiskSpace {
     );
   }
 
-  /** Said once: what was known last stays in force. */
+  /** Logs the first failed check only. The last successful check stays in effect. */
   #complain(error: Error): void {
     if (this.#complained) return;
     this.#complained = true;

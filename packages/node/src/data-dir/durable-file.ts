@@ -2,14 +2,14 @@ import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:
 import { dirname } from "node:path";
 
 /**
- * Replaces a small file as one step: whoever reads it after a crash finds the old text or the new one, whole.
- * Synchronous: for what changes a few times in a node's life.
+ * Replaces a small file atomically, so that after a crash it holds either the old text or the new. The call blocks, and
+ * is meant for files that rarely change.
  */
 export function replaceFileDurably(path: string, text: string): void {
   const temporary = `${path}.tmp`;
   const file = openSync(temporary, "w", 0o600);
   try {
-    // Not writeSync: that one may write a part (W9).
+    // Unlike writeFileSync, writeSync may write only part of the text (W9).
     writeFileSync(file, text);
     fsyncSync(file);
   } finally {
@@ -19,7 +19,7 @@ export function replaceFileDurably(path: string, text: string): void {
   syncDirectory(dirname(path));
 }
 
-/** A new name is durable only once its directory is (S1). */
+/** A created or renamed file is durable only after its directory has been synced (S1). */
 export function syncDirectory(path: string): void {
   const directory = openSync(path, "r");
   try {
@@ -29,7 +29,7 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** Whether a write failed for want of room, on the disk or in the user's quota. */
+/** Whether a write failed because the disk is full or the user's quota is exceeded. */
 export function isDiskFull(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "ENOSPC" || code === "EDQUOT";

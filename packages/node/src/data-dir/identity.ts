@@ -14,48 +14,48 @@ const FORMAT = 1;
 /** A member as this node knows it. */
 export interface MemberRecord {
   readonly name: string;
-  /** Null until the member was met (R25). */
+  /** Null until the first handshake with the member (R25). */
   readonly serverId: string | null;
   readonly peer: string;
-  /** Where its clients reach it, as it said last. */
+  /** The client address that the member last advertised. */
   readonly client: string | null;
-  /** It votes and stores the log, and has no data (R24). */
+  /** A witness votes and stores the log, but has no store (R24). */
   readonly witness: boolean;
 }
 
-/** The snapshot that a member of a new cluster was restored from: its log begins behind that (R23). */
+/** The snapshot from which a member of a new cluster was restored. The log starts after it (R23). */
 export interface RestoredFrom {
   readonly index: number;
   readonly term: number;
-  /** The same at all members that were restored from the same snapshot in the same way. */
+  /** A fingerprint that is equal on all members restored from the same snapshot with the same options. */
   readonly source: string;
 }
 
 type OlderMemberRecord = Omit<MemberRecord, "witness"> & { readonly witness?: boolean };
 
-/** `<data-dir>/node.json`: who this node is. Written as one step, and durable before it is acted on (R25). */
+/** The node's identity, stored in `<data-dir>/node.json`. It is replaced atomically and synced before use (R25). */
 export interface NodeRecord {
   readonly format: number;
   readonly name: string;
   readonly serverId: string;
   /** Null until the cluster has formed. */
   readonly clusterId: string | null;
-  /** How the directory came about; a node that joins waits until the cluster knows it. */
+  /** How the directory was created. A joining node waits until the cluster has added it. */
   readonly start: "init" | "join";
-  /** Whether this server has taken part: then its log must be there, since its promises stand in that (R25). */
+  /** Whether this server has taken part in Raft. If so, its log must exist, because it holds its votes (R25). */
   readonly begun: boolean;
   readonly members: readonly MemberRecord[];
-  /** Those that were met under an earlier `--initial-cluster`, and are not in this one: nobody else may come under their names (R25). */
+  /** Members seen under an earlier `--initial-cluster` but not in this one. Their names keep their server ids (R25). */
   readonly former: readonly MemberRecord[];
-  /** Null when the directory was not restored from a snapshot. */
+  /** Null if the directory was not restored from a snapshot. */
   readonly restored: RestoredFrom | null;
-  /** Where the committed configuration stands in the log that has these members; 0: they formed the cluster. */
+  /** The log index of the committed configuration with these members, or 0 for the founding members. */
   readonly membersIndex: number;
-  /** The cluster has removed this server: it must not serve any more. */
+  /** Whether the cluster has removed this server, which must then never serve again. */
   readonly removed: boolean;
-  /** A new cluster was being made of it by force, and the log may not say so yet. */
+  /** Whether `force-new-cluster` was interrupted, so that the log may lack the new configuration. */
   readonly unfinished: boolean;
-  /** How the directory was found to be an older copy (R27); absent if it was not. */
+  /** The evidence that the directory is an outdated copy (R27), if it was found to be one. */
   readonly olderCopy?: string | undefined;
 }
 
@@ -64,8 +64,8 @@ function recordPath(dataDir: string): string {
 }
 
 /**
- * Decides, without writing anything, whether the directory may be used as it was asked for (R25).
- * @throws {DataDirectoryError} nothing is there and neither --init nor --join was given; or something else is there.
+ * Checks that the directory can be used with these options (R25). It writes nothing.
+ * @throws {DataDirectoryError} if it is empty and neither --init nor --join was given, or its contents are unusable.
  */
 export function checkDataDirectory(options: NodeOptions): void {
   const { dataDir, name, start } = options;
@@ -90,7 +90,7 @@ export function checkDataDirectory(options: NodeOptions): void {
   }
 }
 
-/** A server that was removed does not come back: it may have missed what was decided since (R25). */
+/** A removed server may not restart, because it has missed the cluster's decisions since its removal (R25). */
 export function removedError(name: string): DataDirectoryError {
   return new DataDirectoryError(
     "REMOVED",
@@ -111,9 +111,9 @@ function missingRecord(dataDir: string): DataDirectoryError {
 }
 
 /**
- * Creates a directory and everything above it, each durable in its parent. What is there already is synced as well:
- * whoever made it (`cluster start`, a start that was killed) may not have come to that (W11).
- * @returns the outermost directory that it made; null when all were there.
+ * Creates a directory and its parents durably. Existing directories are synced too, because the process that created
+ * them (`cluster start`, or a node that was killed) may not have synced them (W11).
+ * @returns the outermost directory created, or null if all existed.
  */
 export function createDirectory(path: string): string | null {
   const made = mkdirSync(path, { recursive: true, mode: 0o700 }) ?? null;
@@ -122,7 +122,7 @@ export function createDirectory(path: string): string | null {
       syncDirectory(dirname(at));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      // Not ours to read, or of a kind that cannot be synced: then it is older than this node.
+      // A directory that is unreadable or cannot be synced was not created by this node.
       if (code === "EACCES" || code === "EPERM" || code === "EINVAL" || code === "EROFS") break;
       throw error;
     }
@@ -131,26 +131,26 @@ export function createDirectory(path: string): string | null {
 }
 
 /**
- * Reads the node's record, or makes a new one with a random server id: a wiped node is never its old self (R25).
- * To be called with the directory locked.
- * @param logHoldsData whether the log knows a group: then a record must be there.
+ * Reads the node's record, or creates one with a random server id, so that a wiped node gets a new identity (R25). The
+ * caller must hold the directory lock.
+ * @param logHoldsData whether the log contains a group, in which case the record must exist.
  */
 export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRecord {
   const { dataDir, name } = options;
   const isThere = existsSync(recordPath(dataDir));
-  // Its name may be in memory only: the last start can have been killed between the rename and the sync (W11).
+  // The previous process may have been killed between renaming the file and syncing the directory (W11).
   if (isThere) syncDirectory(dataDir);
   else if (logHoldsData) throw missingRecord(dataDir);
   const start = options.start === "join" ? "join" : "init";
   const found = isThere ? readRecord(dataDir) : newRecord(name, membersAtStart(options), { start });
   const record = asStarted(found, options);
-  // Who is to form the cluster is on disk before anybody is told.
+  // The founding members are stored before they are sent to any peer.
   if (record.clusterId === null) saveRecord(dataDir, record);
   else if (!readFields(recordPath(dataDir)).isChecked) addChecksum(dataDir, found);
   return record;
 }
 
-/** A full disk keeps no node from starting: the next start tries again. */
+/** A full disk must not prevent startup, so the checksum is then left for the next start. */
 function addChecksum(dataDir: string, record: NodeRecord): void {
   try {
     saveRecord(dataDir, record);
@@ -160,18 +160,18 @@ function addChecksum(dataDir: string, record: NodeRecord): void {
   }
 }
 
-/** No other server ever had it (R25). */
+/** Returns a random id, so that server ids are never reused (R25). */
 export function newServerId(): string {
   return randomBytes(8).toString("hex");
 }
 
-/** The record of a node that is there. @throws {DataDirectoryError} NO_DATA, DAMAGED, FOREIGN_DATA. */
+/** Reads the record of an existing node. @throws {DataDirectoryError} NO_DATA, DAMAGED or FOREIGN_DATA. */
 export function openRecordOf(dataDir: string): NodeRecord {
   if (existsSync(recordPath(dataDir))) return readRecord(dataDir);
   throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node`);
 }
 
-/** Of a node that has met nobody yet, under a server id that no other ever had (R25). */
+/** Returns the record of a new node, with a fresh server id (R25). */
 export function newRecord(
   name: string,
   members: readonly InitialMember[],
@@ -200,7 +200,7 @@ export function newRecord(
   };
 }
 
-/** Those that form the cluster. A node that joins one says where it is to be found, whether or not it is in the list. */
+/** Returns the members in `--initial-cluster`, and adds this node if it is a joining node that is not listed. */
 function membersAtStart({
   advertisePeer,
   initialCluster,
@@ -212,8 +212,8 @@ function membersAtStart({
 }
 
 /**
- * Clients are sent to where this node says now that it is, not to where it was when its directory was made. And until the cluster has
- * formed, its members are those of this start, where this start says that they are: a list that was wrong can be put right.
+ * Updates a stored record from the current options. The client address is always the one advertised now. Until the
+ * cluster has formed, the members and their addresses also come from the options, so a wrong list can be corrected.
  */
 function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   const client = formatHostPort(options.advertiseClient);
@@ -231,13 +231,15 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/** A snapshot was restored for the members that were named then; and a flag for the other kind of directory is not about this one. */
+/**
+ * Whether `--initial-cluster` replaces the stored list. It does not after a restore, or if --init and --join differ.
+ */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;
 }
 
-/** Another list, in which each server that was met stays who has its name (R25). */
+/** Switches to the `given` member list, keeping the server id of every name already seen (R25). */
 function listed(
   { former, members }: NodeRecord,
   given: readonly InitialMember[],
@@ -266,7 +268,7 @@ function readFields(path: string): ReturnType<typeof parseCheckedJson> {
   }
 }
 
-/** @throws {DataDirectoryError} the file cannot be understood, or a newer version wrote it. */
+/** @throws {DataDirectoryError} if the file is damaged, or a newer version wrote it. */
 function readRecord(dataDir: string): NodeRecord {
   const path = recordPath(dataDir);
   const record: Partial<NodeRecord> = readFields(path).fields;
@@ -284,7 +286,7 @@ function readRecord(dataDir: string): NodeRecord {
     Array.isArray(members) &&
     members.every(isMember);
   if (!sound) throw new DataDirectoryError("DAMAGED", `${path} lacks name, serverId, clusterId or members`);
-  // The other fields are missing in the files of older versions.
+  // Files written by older versions lack the other fields.
   return {
     ...(record as NodeRecord),
     begun: record.begun === true,
@@ -308,18 +310,17 @@ function isMember(value: unknown): boolean {
   );
 }
 
-/** Whether the node of this record is a witness. */
 export function isWitness({ name, members }: NodeRecord): boolean {
   return members.some((member) => member.name === name && member.witness);
 }
 
-/** Whether the directory's node is a witness, or will be; its record goes before what it is told this time. */
+/** Whether the node in this directory is, or will be, a witness. An existing record overrides the option. */
 export function opensAsWitness(options: NodeOptions): boolean {
   const { dataDir, witness } = options;
   return existsSync(recordPath(dataDir)) ? isWitness(asStarted(readRecord(dataDir), options)) : witness;
 }
 
-/** Follows from who formed the cluster, as what and out of what, so every member finds the same, and no other cluster has it. */
+/** Derives the cluster id from the founders and the restored snapshot, so all members compute the same unique id. */
 export function clusterIdOf({ members, restored }: Pick<NodeRecord, "members" | "restored">): string {
   const lines = members
     .map(({ name, serverId, witness }) => `${name}=${serverId ?? ""}${witness ? "/witness" : ""}`)

@@ -8,8 +8,8 @@ import { holdsData } from "../settings/holds-data.js";
 import { listedPoints, mountedPoints, readMountTables, realPlace } from "./mounts.js";
 import type { MountTables } from "./mounts.js";
 
-// A directory whose disk is not mounted looks like one that was never used, and --init would begin a new cluster in it (R25).
-// So a marker lies beside each mount point of the data, where it is seen without the disk. Only its name counts.
+// A directory whose disk is not mounted looks unused, and --init would start a new cluster in it (R25). To detect this,
+// the node puts a marker file next to each mount point, where it is visible without the disk. Its text is unused.
 
 const MARKER_TEXT =
   "raftkv keeps data on what is mounted beside this file, and makes no new node there while nothing is mounted.\n" +
@@ -20,22 +20,22 @@ export function markerOf(mountPoint: string): string {
   return join(dirname(mountPoint), `.${basename(mountPoint)}.raftkv-mount`);
 }
 
-/** The directory and those above it, the nearest first, without the root. */
+/** Returns the directory and its ancestors except the root, nearest first. */
 function placesOf(directory: string): readonly string[] {
   const places: string[] = [];
   for (let at = realPlace(directory); dirname(at) !== at; at = dirname(at)) places.push(at);
   return places;
 }
 
-/** The log may have a disk of its own. */
+/** Returns the directories that lead only to the log, which may be on a separate disk. */
 function placesOfLog(dataDir: string): readonly string[] {
   const shared = placesOf(dataDir);
   return placesOf(join(dataDir, "wal")).filter((place) => !shared.includes(place));
 }
 
-/** Says which of the places should be a mount point and is none; null when all is well. */
+/** Describes the first of `places` that should be a mount point but is not, or returns null. */
 function missingMount(places: readonly string[], tables: MountTables): string | null {
-  // Nobody can tell what is mounted.
+  // Without a mount table, as outside Linux, nothing can be checked.
   if (tables.mountinfo === "") return null;
   const mounted = mountedPoints(tables);
   const listed = listedPoints(tables);
@@ -50,8 +50,8 @@ function missingMount(places: readonly string[], tables: MountTables): string | 
 }
 
 /**
- * Changes nothing. A directory that holds data is let be, and so is one that was emptied on its disk.
- * @throws {DataDirectoryError} NOT_MOUNTED: nothing is there, and the disk that it lies on is missing.
+ * Checks that an empty data directory is not just an unmounted disk. It changes nothing.
+ * @throws {DataDirectoryError} NOT_MOUNTED if the directory holds no data and its disk is not mounted.
  */
 export function demandMounted(dataDir: string, tables: MountTables = readMountTables()): void {
   for (const [directory, places] of [
@@ -64,20 +64,20 @@ export function demandMounted(dataDir: string, tables: MountTables = readMountTa
   }
 }
 
-/** What to tell of data that lies where a disk should cover it: it was moved there, or it is an old copy. */
+/** Returns a warning if the data is underneath an unmounted mount point, where it may be an outdated copy. */
 export function remarksOnMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
   const missing = missingMount([...placesOfLog(dataDir), ...placesOf(dataDir)], tables);
   return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
 }
 
-/** `npm start` keeps its cluster in the folder in which it is typed, and nobody types in a folder whose disk is missing. */
+/** `npm start` keeps its cluster in the current directory. That disk is evidently mounted, and needs no marker. */
 function placesAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);
   const isLocal = basename(cluster) === ".raftkv" && existsSync(join(cluster, "cluster.json"));
   return isLocal ? placesOf(dirname(cluster)) : [];
 }
 
-/** The mount points to remember. Whoever keeps a node in /tmp or /dev/shm for a test wants no marker beside these. */
+/** Returns the mount points to mark. Shared temporary file systems such as /tmp and /dev/shm are left out. */
 function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
   const mounted = mountedPoints(tables);
   const real = realPlace(dataDir);
@@ -90,8 +90,8 @@ function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
 }
 
 /**
- * Puts a marker beside each mount point that the data lies on. A node starts without one too: its user may write nowhere else.
- * @returns what to tell when nothing would show that the nearest disk is missing.
+ * Writes a marker next to each mount point above the data. Failure is not fatal, since the user may lack permission.
+ * @returns a warning if neither a marker nor fstab would reveal that the nearest disk is missing.
  */
 export function markMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
   const points = pointsToMark(dataDir, tables);
@@ -106,7 +106,7 @@ export function markMounts(dataDir: string, tables: MountTables = readMountTable
   ];
 }
 
-/** Null: it is there, and durable. Else the code of what failed. */
+/** Returns null if the marker exists or was written durably, otherwise the error code. */
 function writeMarker(marker: string): string | null {
   if (existsSync(marker)) return null;
   try {
@@ -115,7 +115,7 @@ function writeMarker(marker: string): string | null {
     return null;
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    // Another node on that disk was quicker.
+    // EEXIST means that another node on the same disk wrote the marker first.
     return code === "EEXIST" ? null : code;
   }
 }

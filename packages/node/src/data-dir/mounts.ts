@@ -1,14 +1,14 @@
 import { readFileSync, readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 
-/** Linux gives up on a path after so many symbolic links. */
+/** The most symbolic links that Linux follows in one path. */
 const LINKS_MAX = 40;
 
-/** The system's two lists as it writes them; each is empty where there is none, as the first is outside Linux. */
+/** The text of the system's mount tables. A missing table is empty, as `mountinfo` is outside Linux. */
 export interface MountTables {
-  /** What is mounted, as this process sees it: proc_pid_mountinfo(5). */
+  /** The current mounts as this process sees them. See proc_pid_mountinfo(5). */
   readonly mountinfo: string;
-  /** What is to be mounted: fstab(5). */
+  /** The configured mounts. See fstab(5). */
   readonly fstab: string;
 }
 
@@ -24,7 +24,7 @@ function textOf(path: string): string {
   }
 }
 
-/** Both lists write a space in a path as `\040`. */
+/** Both tables use octal escapes in paths, such as `\040` for a space. */
 function unescaped(field: string): string {
   return field.replaceAll(/\\([0-7]{3})/g, (_all, octal: string) =>
     String.fromCharCode(Number.parseInt(octal, 8)),
@@ -32,8 +32,8 @@ function unescaped(field: string): string {
 }
 
 /**
- * Every mount point, with the type of its file system. A directory that is bound onto itself is none: systemd's sandbox does that
- * to what a service may write to, whether a disk is there or not.
+ * Maps each mount point to its file system type. A directory bind-mounted onto itself is left out, because systemd's
+ * sandbox does that to every writable directory of a service, whether or not a disk is mounted there.
  */
 export function mountedPoints({ mountinfo }: MountTables): ReadonlyMap<string, string> {
   const mounts = mountinfo
@@ -52,7 +52,7 @@ export function mountedPoints({ mountinfo }: MountTables): ReadonlyMap<string, s
   return new Map(real.map(({ point, type }) => [point, type]));
 }
 
-/** The mount points that fstab names. */
+/** Returns the mount points listed in fstab. */
 export function listedPoints({ fstab }: MountTables): ReadonlySet<string> {
   const points = fstab.split("\n").flatMap((line) => {
     const [source = "", point = ""] = line.trim().split(/\s+/);
@@ -61,7 +61,7 @@ export function listedPoints({ fstab }: MountTables): ReadonlySet<string> {
   return new Set(points);
 }
 
-/** The path without symbolic links, also where it is not there, and where a link leads onto a disk that is not. */
+/** Resolves symbolic links like `realpath`, but also works if the path or a link's target does not exist. */
 export function realPlace(path: string, linksLeft = LINKS_MAX): string {
   try {
     return realpathSync(path);
@@ -72,7 +72,7 @@ export function realPlace(path: string, linksLeft = LINKS_MAX): string {
   try {
     return linksLeft === 0 ? place : realPlace(resolve(dirname(place), readlinkSync(place)), linksLeft - 1);
   } catch {
-    // It is no link.
+    // The path is not a symbolic link.
     return place;
   }
 }

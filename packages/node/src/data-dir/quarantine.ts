@@ -7,7 +7,7 @@ function pathIn(dataDir: string): string {
   return join(dataDir, "quarantine.json");
 }
 
-/** Never again, whoever starts it: what this replica holds is wrong, and so would be its vote for what it holds. */
+/** Durably marks the replica as diverged, so that it never serves or votes again, even after a restart. */
 export function saveQuarantine(dataDir: string, error: ReplicaDiffersError): void {
   const { agreed, expected, found, index, where } = error;
   replaceFileDurably(
@@ -16,16 +16,16 @@ export function saveQuarantine(dataDir: string, error: ReplicaDiffersError): voi
   );
 }
 
-/** Null when there is none. What cannot be read counts as well: it says that much. */
+/** Returns the recorded divergence, or null if there is none. An unreadable file still counts as a quarantine. */
 export function readQuarantine(dataDir: string): ReplicaDiffersError | null {
   if (!existsSync(pathIn(dataDir))) return null;
-  // It may have been written by a process that was killed before the name was durable (W11).
+  // The process that wrote the file may have been killed before it synced the directory (W11).
   syncDirectory(dataDir);
   let facts: Partial<ReplicaDiffersError> = {};
   try {
     facts = JSON.parse(readFileSync(pathIn(dataDir), "utf8")) as Partial<ReplicaDiffersError>;
   } catch {
-    // Its being there is what counts.
+    // The file's existence is enough.
   }
   const { agreed = [], expected = "unknown", found = "unknown", index = 0, where = "" } = facts;
   return new ReplicaDiffersError({ index, expected, found, agreed, where });

@@ -8,7 +8,7 @@ function pathIn(dataDir: string): string {
   return join(dataDir, "floors.json");
 }
 
-/** What this node remembered of the others (R27). To forget it does no harm, so a file that is missing or damaged gives none. */
+/** Reads the other members' watermarks (R27). Losing them is harmless, so a missing or damaged file yields none. */
 export function readWatermarks(dataDir: string): readonly LogFloor[] {
   try {
     const { fields, isChecked } = parseCheckedJson(readFileSync(pathIn(dataDir), "utf8"));
@@ -18,7 +18,7 @@ export function readWatermarks(dataDir: string): readonly LogFloor[] {
   }
 }
 
-/** Nothing is promised on it, so it is not synced: after a power loss the old file is there, or one that is not read. */
+/** The file is not synced, since safety does not depend on it. A power loss leaves the old file or an ignored one. */
 export async function saveWatermarks(dataDir: string, floors: readonly LogFloor[]): Promise<void> {
   const path = pathIn(dataDir);
   await writeFile(`${path}.tmp`, checkedJson({ floors }), { mode: 0o600 });

@@ -12,15 +12,16 @@ import {
 import { dirname, join } from "node:path";
 import { ConfigurationError } from "../settings/settings.js";
 
-/** What the next start would meet again, but for EROFS: a disk is read-only while it is checked. In /proc it is ENOENT. */
+/** Errors that a restart would not fix, except EROFS, which can be temporary. Writing in /proc fails with ENOENT. */
 const DENIALS = new Set(["EACCES", "EPERM", "EROFS", "ENOTDIR", "ENOENT", "ELOOP", "ENAMETOOLONG"]);
 const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
 
 /**
- * Whether a node can keep its data there, before anything is made: where no directory can be, as in /proc, Node.js never ends trying.
- * Permissions alone do not tell (root, read-only and pseudo file systems): so something is made there, and removed.
- * @returns the nearest directory that is there.
- * @throws {ConfigurationError} this user cannot. @throws what a disk says that is full or fails, as it is: that may pass.
+ * Checks that a node can store data in `dataDir`. This must come before a recursive mkdir, which loops forever in
+ * places such as /proc. Permission bits do not cover root or read-only and pseudo file systems, so the check creates
+ * and removes a directory.
+ * @returns `dataDir` or its nearest existing ancestor.
+ * @throws {ConfigurationError} if this user cannot write there. Errors from a full or failing disk are rethrown.
  */
 export function demandWritable(dataDir: string, setting = "--data-dir"): string {
   let at = dataDir;
@@ -40,13 +41,13 @@ export function demandWritable(dataDir: string, setting = "--data-dir"): string 
   demand(making, makeOne, false);
   for (const name of ["wal", "groups"])
     demand(`writing to ${name}`, () => accessSync(join(dataDir, name), READ_AND_WRITE), true);
-  // A node that ran as root for once has left a segment that it cannot read as itself.
+  // A node that was once run as root may have left files that its usual user cannot read.
   for (const name of ["node.json", ...logFiles(dataDir)])
     demand(`opening ${name}`, () => closeSync(openSync(join(dataDir, name), "r")), true);
   return at;
 }
 
-/** Null: it was done. */
+/** Runs `act`, and returns the error code if it was denied or null if it succeeded. */
 function denialOf(act: () => void): string | null {
   try {
     act();
@@ -58,7 +59,7 @@ function denialOf(act: () => void): string | null {
   }
 }
 
-/** What else is there is not the node's: on a disk of its own the log has a `lost+found` beside it, which is root's. */
+/** Lists only the log's own files. On a separate disk the directory also contains a `lost+found` owned by root. */
 function logFiles(dataDir: string): readonly string[] {
   const directory = join(dataDir, "wal");
   const names = existsSync(directory) ? readdirSync(directory) : [];

@@ -5,9 +5,9 @@ import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, RaftStatus, ReadGrant, ServerId } from "raft-ts";
 import { dataMembers } from "./replica/hash-reports.js";
 
-/** The reads of clients are numbered from 1, so this id is free. */
+/** Client reads are numbered from 1, so this id is free. */
 const OWN_READ_ID = 0;
-/** Rounds begin at a random number below this, so that an answer to this server's last run fits no round of this one. */
+/** Rounds start at a random number below this, so that a response to a previous process matches no current round. */
 const FIRST_ROUND_MAX = 2 ** 47;
 
 type Standing = Pick<RaftStatus, "configuration" | "configurationIndex" | "currentTerm" | "leader">;
@@ -16,37 +16,37 @@ export interface AppliedSurveyOptions {
   readonly group: GroupId;
   readonly self: ServerId;
   readonly standing: () => Standing;
-  /** The last entry in the store; null while none serves. */
+  /** Returns the last entry applied to the store, or null while the store is unavailable. */
   readonly applied: () => Applied | null;
-  /** Whether a member is connected, and of a version that knows the question. */
+  /** Whether a member is connected and its version supports surveys. */
   readonly mayAsk: (member: ServerId) => boolean;
   readonly send: (member: ServerId, message: SurveyMessage) => void;
-  /** Has a majority confirm a read index. */
+  /** Requests a read index that is confirmed by a majority. */
   readonly read: (readId: number) => void;
 }
 
-/** Reads that were granted in `term`, and came before `round` was asked, may be answered from the store as it is. */
+/** Reads granted in `term` that arrived before `round` started may be served from the store's current state. */
 export interface SurveyOutcome {
   readonly round: number;
   readonly term: number;
 }
 
 /**
- * Finds out whether any server has applied more of the log than this one (R29).
+ * Asks the other members whether any has applied more of the log than this one (R29).
  *
- * Nobody is told of an entry before some server has applied it (C8), so that is the moment in which it takes effect. If no server was ahead
- * of this store when a read came, the store holds all that the read must see, however much is committed beyond it. That is so for most
- * of a large deletion, which takes its time on all members at once.
+ * No client learns of an entry until some server has applied it (C8), so that is when the entry takes effect. If no
+ * server was ahead of this store when a read arrived, the store has everything the read must see, however much more is
+ * committed. This holds for most of a large deletion, which is slow on all members at the same time.
  */
 export class AppliedSurvey {
   readonly #options: AppliedSurveyOptions;
   readonly #firstRound = randomInt(1, FIRST_ROUND_MAX);
   #nextRound = this.#firstRound;
-  /** The answer of each member to the latest round that it has answered. */
+  /** Each member's latest response. */
   readonly #answers = new Map<ServerId, SurveyResponse>();
   /**
-   * The first read index since the start. A start returns the store to its checkpoint (S3), and this is all that bounds what an
-   * earlier run has applied.
+   * The first read index since the node started. A restart rolls the store back to its checkpoint (S3), so this is the
+   * only upper bound on what the previous process applied.
    */
   #firstReadIndex: LogIndex | null = null;
   #isReading = false;
@@ -55,17 +55,17 @@ export class AppliedSurvey {
     this.#options = options;
   }
 
-  /** The first round whose answers count for a read that is here now. */
+  /** The first round whose responses are valid for a read that arrives now. */
   get nextRound(): number {
     return this.#nextRound;
   }
 
-  /** Nothing that an earlier run of this server has applied or answered lies above this index; null until it is known. */
+  /** An upper bound on the index that earlier processes of this server applied, or null until it is known. */
   get firstReadIndex(): LogIndex | null {
     return this.#firstReadIndex;
   }
 
-  /** Gets the first read index early, since one that is taken during a deletion lies behind it. */
+  /** Requests the first read index early, because one obtained during a large deletion would include the deletion. */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;
     if (this.#options.standing().leader === null) return;
@@ -73,7 +73,7 @@ export class AppliedSurvey {
     this.#options.read(OWN_READ_ID);
   }
 
-  /** A lease does not count, since nobody checks afterwards that it still held (R19). */
+  /** A read index granted by a lease is ignored, because the lease is not checked again afterwards (R19). */
   granted({ index, leaseEndMicros }: ReadGrant): void {
     if (leaseEndMicros === null) this.#firstReadIndex ??= index;
   }
@@ -82,7 +82,7 @@ export class AppliedSurvey {
     if (readId === OWN_READ_ID) this.#isReading = false;
   }
 
-  /** Begins a round, unless it is known to fail. */
+  /** Starts a round, unless it is certain to fail. */
   ask(): void {
     const { applied, group, mayAsk, send, standing } = this.#options;
     const others = this.#others(standing());
@@ -106,13 +106,13 @@ export class AppliedSurvey {
     }
   }
 
-  /** Null unless the answers prove that nobody was ahead of this store. It is valid in this turn. */
+  /** Returns null unless the responses prove that no member was ahead. The result is valid for this event-loop turn. */
   outcome(): SurveyOutcome | null {
     const now = this.#options.standing();
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = now;
     if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
-    // The next entry is then this leader's, and its own answer shows that it has sent it to the present members alone.
+    // The next entry must be this leader's, whose response then proves that only current members have received it.
     if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
       return null;
     let round = Infinity;
@@ -124,14 +124,14 @@ export class AppliedSurvey {
     return { round, term };
   }
 
-  /** See `SurveyResponse.index`; null while it is not known. */
+  /** Returns the value for `SurveyResponse.index`, or null if it is not known yet. */
   #bound({ configurationIndex }: Standing): LogIndex | null {
     const applied = this.#options.applied();
     if (applied === null || this.#firstReadIndex === null) return null;
     return logIndex(Math.max(applied.index, this.#firstReadIndex, configurationIndex));
   }
 
-  /** Learners are among them: they answer reads too. */
+  /** Learners are included, because they serve reads too. */
   #others({ configuration }: Standing): ServerId[] {
     return dataMembers(configuration).filter((member) => member !== this.#options.self);
   }

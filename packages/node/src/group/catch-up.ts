@@ -5,19 +5,19 @@ import type { Logger } from "../log-lines/logger.js";
 import type { Pace } from "./raft-options.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
-/** A member that lacks more than this catches up; one that lacks less is needed, or will be soon. */
+/** Only a member that is more than this many entries behind is throttled. A closer one may be needed for a quorum. */
 const FAR_ENTRIES = 20_000;
-/** In this time the gap is to become smaller by so large a part of what it was at most: it is closed in 200 seconds. */
+/** In each interval the gap should shrink by this fraction of its largest size, which closes it in 200 seconds. */
 const PROGRESS_MS = 4_000;
 const PROGRESS_PART = 0.02;
-/** More than so many times that is faster than it needs to be. What is held was sent a while ago, so this is seen late. */
+/** The throttle tightens above this multiple of the target rate. Held appends are old, so the rate is measured late. */
 const EASY_FACTOR = 2;
-/** With more entries that are committed and not applied yet the next message waits: the log would only grow ahead of the state machine, at the leader's cost. */
+/** Appends wait while more committed entries than this are unapplied, since fetching more only burdens the leader. */
 const UNAPPLIED_MAX = 8_192;
 const APPLY_WAIT_MS = 5;
-/** Small messages are taken together, up to so many bytes in one turn: some milliseconds (C5). */
+/** The most bytes of appends processed in one event-loop turn, which takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
-/** More than any leader has on its way to one member: what comes beyond is dropped, and sent again (C7). */
+/** This exceeds any leader's in-flight window. Appends beyond it are dropped, and the leader resends them (C7). */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
@@ -25,16 +25,16 @@ type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
 export interface CatchUpOptions {
   readonly pace: Pick<Pace, "electionTimeoutMs">;
   readonly cpuThrottle: CpuThrottle;
-  /** Entries of the log here that are committed and not applied. */
+  /** Returns the number of committed entries that have not been applied. */
   readonly unapplied: () => number;
   readonly logger: Logger;
 }
 
 /**
- * Throttles the appends to a member that is far behind. They are stepped one after the other, as `CpuThrottle` allows and no faster
- * than they are applied: so a shared machine still answers clients, and the leader reads its log no faster than is of use. Near the
- * end of the log they are taken at full speed. When commits wait for this very member, clients put no load on the machine, and the
- * throttle opens by itself. Heartbeats, votes and all other messages pass by.
+ * Throttles appends on a member that is far behind. They are passed to the core as `CpuThrottle` allows and no faster
+ * than they are applied, so a shared machine can still serve clients and the leader does no needless disk reads.
+ * Appends near the end of the log, and all other messages, are not throttled. If commits depend on this member, client
+ * load stops and the throttle opens by itself.
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
@@ -42,27 +42,27 @@ export class CatchUp {
   #held: Append[] = [];
   #heldBytes = 0;
   #timer: Timer | null = null;
-  /** The sender of the held appends was last heard at this time. */
+  /** When the sender of the held appends was last heard from. */
   #heardMs = 0;
-  /** That sender seems to have fallen silent. */
+  /** Whether that sender appears to have gone silent. */
   #isDoubted = false;
   #lookedMs = 0;
-  /** So many entries were lacking at the last look; 0 while nothing is held. */
+  /** The number of missing entries at the last progress check, or 0 when not catching up. */
   #lackedThen = 0;
   #lackedMost = 0;
 
-  /** `take` takes one of what was held back, in its order. */
+  /** `take` receives the held appends in order. */
   constructor(options: CatchUpOptions, take: (append: Append) => void) {
     this.#options = options;
     this.#take = take;
   }
 
-  /** True: it is held, and comes by `take`, or was dropped; so do all appends behind it, which are of no use before. */
+  /** Returns true if the message was held for `take` or dropped. Once an append is held, later ones queue behind it. */
   holds(message: PeerMessage): boolean {
     const last = this.#held.at(-1);
     if (last !== undefined && last.from === message.from) this.#heardMs = performance.now();
     if (message.kind !== "appendRequest") return false;
-    // There is another leader: what the one before has sent is of no use, and would be taken for a sign of life (R4).
+    // There is a new leader. The old leader's appends are obsolete and would be mistaken for heartbeats (R4).
     if (last !== undefined && message.term > last.term) this.drop();
     if (this.#held.length === 0 && lacks(message) <= FAR_ENTRIES) {
       this.#ended();
@@ -76,7 +76,7 @@ export class CatchUp {
     return true;
   }
 
-  /** The held appends of a lost connection are dropped: their sender is gone, or sends them again (R4). */
+  /** Drops the appends held from `peer`. If it is still the leader, it resends them (R4). */
   connectionLost(peer: ServerId): void {
     if (this.#held[0]?.from === peer) this.drop();
   }
@@ -93,13 +93,13 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#held;
     if (first === undefined) return;
-    // Each would be taken for a sign of life of a leader that fell silent, and nobody could follow it before all are taken (R4). One that lives sends them again.
+    // Appends from a silent leader would act as heartbeats and delay an election (R4). A live leader resends them.
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
       if (this.#isDoubted) {
         this.drop();
         return;
       }
-      // This process may have stood still: what came meanwhile is read first.
+      // This process may have been paused, so pending input is read before the appends are dropped.
       this.#isDoubted = true;
       const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#next()), 1);
       this.#timer = timer;
@@ -117,7 +117,7 @@ export class CatchUp {
     this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
 
-  /** One that is larger than all that may be held is held alone. */
+  /** An append that exceeds the limit by itself is accepted when nothing else is held. */
   #isFullWith({ entries }: Append): boolean {
     return this.#held.length > 0 && this.#heldBytes + entries.length > HELD_BYTES_MAX;
   }
@@ -134,13 +134,14 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // What is behind it is of no use either. The leader sends it again, and the connection of one that comes in time is cut (C6).
+      // The later appends are useless too. The leader resends them, and a bad unthrottled one closes the connection
+      // (C6).
       this.#options.logger.warn({ error }, `a message of the leader is dropped: ${(error as Error).message}`);
       this.drop();
     }
   }
 
-  /** Clients may write faster than a throttled member catches up: then the throttle must open. */
+  /** Adjusts the throttle to the progress made, since clients may write faster than a throttled member catches up. */
   #watch(lacked: number): void {
     const nowMs = performance.now();
     if (nowMs - this.#lookedMs < PROGRESS_MS) return;
@@ -162,7 +163,7 @@ export class CatchUp {
   }
 }
 
-/** A leader that hears nothing of what it has sent sends it again and again. */
+/** Whether an append repeats the last one. A leader keeps resending until it gets an acknowledgement. */
 function isAgain({ entries, prevLogIndex, term }: Append, last: Append): boolean {
   return last.term === term && last.prevLogIndex === prevLogIndex && last.entries.length >= entries.length;
 }

@@ -8,7 +8,7 @@ import type { LeadershipOptions } from "./leadership.js";
 import type { MembersOptions } from "./members/members.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 
-/** What a group needs of the node that hosts it. */
+/** The services that a node provides to the group it hosts. */
 export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "places" | "onConfiguration"> {
   readonly id: GroupId;
   readonly options: NodeOptions;
@@ -17,16 +17,16 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly timings: Timings;
   readonly space: SpaceForEntries;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;
-  /** The newest format of the log that this node understands. */
+  /** The newest log format that this node supports. */
   readonly logFormat: number;
-  /** The newest format of the log that a reachable member understands; null when that is not known. */
+  /** Returns the newest log format that a reachable member supports, or null if that is unknown. */
   readonly logFormatOf: (server: ServerId) => number | null;
-  /** Clients may see everything up to the applied index. It is called after the results of each batch, and after a snapshot. */
+  /** Called when the applied index has advanced: after the results of each batch, and after a snapshot is installed. */
   readonly onApplied: () => void;
-  /** The node must end: an invariant is broken, or the log or the store has failed (R17, W1, F4). */
+  /** Called on a fatal error, such as a violated invariant or a failure of the log or the store (R17, W1, F4). */
   readonly onFailed: (error: unknown) => void;
-  /** The store is damaged, and heals: clients must go elsewhere meanwhile (S12). */
+  /** Called when the damaged store starts healing. Clients must use other members until it is replaced (S12). */
   readonly onHealing: () => void;
-  /** See `HashChecksOptions`. */
+  /** Called when this replica's hash differs from the majority's. */
   readonly onDiffers: (error: ReplicaDiffersError) => void;
 }

@@ -1,14 +1,14 @@
-/** The pause behind the first try to hand leadership over; it doubles with each, so that two full nodes do not play ball. */
+/** The pause between transfers. It doubles each time, so that two full nodes do not pass leadership back and forth. */
 const PAUSE_MS = { first: 1_000, last: 60_000 };
 
-/** Who hands over: a group, as far as this is concerned. */
+/** The part of a group that `HandOver` needs. */
 export interface Leads {
   readonly leads: boolean;
-  /** To whoever is best placed (§3.10). */
+  /** Transfers leadership to the most suitable member (§3.10). */
   handOver(): void;
 }
 
-/** A leader whose disk is full, or does not answer, hands leadership to another member, which may have a better one (W12). */
+/** Transfers leadership away from a leader whose disk is full or stalled, since another member's may work (W12). */
 export class HandOver {
   readonly #group: Leads;
   #pauseMs = PAUSE_MS.first;

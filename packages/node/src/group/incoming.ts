@@ -6,16 +6,16 @@ import { needsRoom } from "./space-for-entries.js";
 import type { SpaceForEntries } from "./space-for-entries.js";
 
 /**
- * What the core is to know of a message of a peer: the bodies of entries stay here. Null when it is let pass by, as if it
- * had been lost on the way.
- * @throws {FrameError | BadEntriesError} the bytes are not what they claim to be: the connection is cut (C6).
+ * Converts a peer's message for the Raft core, and stages its entry bodies in `bodies`. Returns null if the message is
+ * dropped, which Raft treats like a network loss.
+ * @throws {FrameError | BadEntriesError} if the entries are malformed. The caller closes the connection (C6).
  */
 export function incoming(
   received: PeerMessage,
   group: { readonly bodies: EntryBodies; readonly space: SpaceForEntries; readonly hasData: boolean },
 ): Message | null {
   const { bodies, hasData, space } = group;
-  // A peer that takes a member with data for a witness, or the other way round: what it has would be lost (R24).
+  // A snapshot meant for a witness would wipe a data member, so a snapshot of the wrong kind is dropped (R24).
   if (received.kind === "installSnapshot") return received.withData === hasData ? received : null;
   if (received.kind !== "appendRequest") return received;
   if (!space.takesEntries && needsRoom(received.entries)) return null;

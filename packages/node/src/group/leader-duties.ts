@@ -16,10 +16,10 @@ import { Upkeep } from "./upkeep/upkeep.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
-/** History is compacted at most this often within the time for which it is kept. */
+/** The most compactions within one retention period. */
 const COMPACTIONS_PER_KEEP = 20;
 
-/** A command that no client asked for. It holds no permit of a client's (C2), and waits for as long as it takes. */
+/** A command that the leader proposes by itself. It needs no admission permit (C2) and has no deadline. */
 class OwnProposal implements LogProposal {
   readonly bytes: number;
   readonly command: Command;
@@ -40,46 +40,47 @@ class OwnProposal implements LogProposal {
     this.#onDone();
   }
 
-  /** Whatever is still to be done is proposed again. */
+  /** The command is proposed again if it is still needed. */
   refused(): void {
     this.#onDone();
   }
 }
 
 export interface LeaderDutiesOptions {
-  /** The state machine that is live; null at a witness. */
+  /** Returns the current state machine, or null on a witness. */
   readonly machine: () => StateMachine | null;
-  /** What this node was configured with: what a leader puts into the log (F1). */
+  /** This node's configured settings, which it writes to the log when it leads (F1). */
   readonly settings: Omit<Settings, "logFormat">;
-  /** The newest format of the log that every member understands; null while that is not known. */
+  /** Returns the newest log format that every member supports, or null if that is unknown. */
   readonly formatOfAll: () => number | null;
-  /** Where the keys begin in which the replicas are to be compared now; null: nowhere. */
+  /** Returns the first key of the next hash check if one is due, otherwise null. */
   readonly hashCheckDue: (nowMs: number) => Uint8Array | null;
   readonly time: LeaderCalendar;
-  /** For how long every revision stays; 0: until somebody has it compacted. */
+  /** How long old revisions are kept. With 0 they are kept until a client compacts them. */
   readonly historyKeepMs: number;
-  /** The compaction floor of the live store. */
+  /** Returns the store's compaction floor. */
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
 }
 
 /**
- * What a leader does of its own: it tells the time in its entries (F5), proposes a clock entry when a lease or a session
- * falls due, puts its settings into the log when others are there, raises the log's format once every member understands
- * the next one, has history compacted that is older than it is to be kept, and sees to keys that expire and to streams.
+ * The leader's background work. The leader stamps its entries with the log time (F5), and proposes entries to:
+ * - advance the clock when a lease or session is due to expire,
+ * - replicate its settings, and raise the log format once every member supports a newer one,
+ * - compact old history, start hash checks, expire keys and trim streams.
  */
 export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
   readonly #clock = new LogClock();
-  /** The no-op that opened this leadership, until it is applied: before that nothing is due here. */
+  /** The no-op that started this term, until it is applied. The leader proposes nothing by itself before then. */
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
-  /** The machine's settings as they were found to be those wanted: comparing them took a sixth of an idle leader's time. */
+  /** The settings last found to be up to date. Comparing them on every call takes a sixth of an idle leader's CPU. */
   #settled: Settings | null = null;
-  /** Its proposal that is under way: the next one waits for it. One of an earlier leadership may wait for its index for ever. */
+  /** The one proposal in flight. It is cleared on losing leadership, since its index may then never be applied. */
   #proposed: LogProposal | null = null;
-  /** It is one that raises the log's format. */
+  /** Whether that proposal raises the log format. */
   #raises = false;
   #upkeep: Upkeep | null = null;
   /** No compaction is proposed before this log time. */
@@ -89,36 +90,36 @@ export class LeaderDuties {
     this.#options = options;
   }
 
-  /** What an entry that is encoded now carries. */
+  /** Returns the log time for an entry that is encoded now. */
   stampMs(): number {
     return this.#clock.stampMs(this.#options.nowMs());
   }
 
-  /** Log time as this server knows it: the leader's own, or that of the last entry applied. */
+  /** Returns the current log time on a leader, otherwise the log time of the last applied entry. */
   logTimeMs(): number {
     return Math.max(this.stampMs(), this.#options.machine()?.logTimeMs ?? 0);
   }
 
-  /** Null until this leader has applied everything of former terms. */
+  /** The log time, or null until this leader has applied all entries from earlier terms. */
   get leaderTimeMs(): number | null {
     return this.#elected ? this.stampMs() : null;
   }
 
   /**
-   * The format that is in force, at a leader that has applied everything of former terms; null while it may be raised by an entry
-   * that is not applied yet.
+   * The current log format. Null unless this server is the leader, has applied all entries from earlier terms, and has
+   * no format change in flight.
    */
   get logFormat(): number | null {
     if (!this.#elected || this.#raises) return null;
     return this.#options.machine()?.settings.logFormat ?? null;
   }
 
-  /** The newest format that every member understands; null while that is not known. */
+  /** The newest log format that every member supports, or null if that is unknown. */
   get formatOfAll(): number | null {
     return this.#options.formatOfAll();
   }
 
-  /** This server's own no-op was appended. */
+  /** Called when this server appends the no-op that starts its term as leader. */
   began(index: LogIndex, inTerm: Term): void {
     this.ended();
     this.#opening = { index, term: inTerm };
@@ -140,19 +141,19 @@ export class LeaderDuties {
     const opening = this.#opening;
     if (opening === null || index !== opening.index) return;
     this.#opening = null;
-    // Another leader's entry stands there: this one has been deposed, and is about to hear of it.
+    // Another leader's entry replaced the no-op, so this server is no longer the leader.
     if (inTerm !== opening.term) return;
     this.#elected = true;
     this.#clock.elected(this.#options.nowMs(), this.#options.machine()?.logTimeMs ?? 0);
   }
 
-  /** What is to be proposed now; null for nothing. */
+  /** Returns the next command to propose, or null if none is due. */
   next(): LogProposal | null {
     if (!this.#elected || this.#proposed !== null) return null;
     const machine = this.#options.machine();
     const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
     if (command === null) return null;
-    // Clients compact too, so the entry must say that this is the leader's own wish.
+    // Clients can compact too, so with authentication on, the entry must show that the leader proposed it.
     const isAsMember = command.kind === "compact" && machine?.users.enabled === true;
     const envelope = isAsMember ? { ...NO_SESSION, user: MEMBER_USER } : NO_SESSION;
     const proposal: LogProposal = new OwnProposal(command, envelope, () => {
@@ -196,7 +197,7 @@ export class LeaderDuties {
     return formatOf(part) <= logFormat ? part : whole;
   }
 
-  /** Returns the revision below which history is older than it has to be kept, as etcd's periodic compaction does; null if it is gone. */
+  /** Returns the revision to compact to, as in etcd's periodic compaction, or null if no compaction is due. */
   #compactionDue(machine: StateMachine): number | null {
     const { floor, historyKeepMs } = this.#options;
     const { isHeld, skippedMs } = machine.calendar;
@@ -209,7 +210,7 @@ export class LeaderDuties {
   }
 }
 
-/** `streamsMax` goes into the log only where it differs from what holds, and not before its format is in force (F10). */
+/** `streamsMax` is replicated only if it differs from the current value and the log format supports it (F10). */
 function settingsOf({ streamsMax, ...older }: Partial<Settings>, inForce: Settings): Partial<Settings> {
   if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return older;
   return streamsMax === (inForce.streamsMax ?? DEFAULT_STREAMS_MAX) ? older : { ...older, streamsMax };
@@ -219,7 +220,7 @@ function isSame(a: Settings, b: Partial<Settings>): boolean {
   return (Object.keys(b) as (keyof Settings)[]).every((name) => a[name] === b[name]);
 }
 
-/** Of an entry that a leader proposed of its own. */
+/** Whether the result belongs to a command that the leader proposed by itself. */
 export function isOwn({ kind }: CommandResult): boolean {
   return kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "upkeep";
 }

@@ -4,12 +4,12 @@ import type { Logger } from "../log-lines/logger.js";
 
 export interface LeadershipOptions {
   readonly logger: Logger;
-  /** Name and client address of a member, for hints. */
+  /** Returns a member's name and client address as a leader hint. */
   readonly hintOf: (server: ServerId, term: Term) => LeaderHint | null;
   readonly onLeaderChanged: (leader: LeaderHint | null) => void;
 }
 
-/** Who leads, as the core said last; told to people and to clients when it changes. */
+/** Tracks the leader that the Raft core last reported. Changes are logged and passed on to clients. */
 export class Leadership {
   readonly #options: LeadershipOptions;
   #softState: SoftState | null = null;
@@ -25,12 +25,12 @@ export class Leadership {
     return soft === null || soft.leader === null ? null : this.#options.hintOf(soft.leader, soft.currentTerm);
   }
 
-  /** As it was told last; null before that. */
+  /** The term that the core last reported, or null before its first report. */
   get term(): Term | null {
     return this.#softState?.currentTerm ?? null;
   }
 
-  /** Terms in which this server stood for election since the start, and those that it won. */
+  /** The number of elections that this server has stood in and won since it started. */
   get elections(): { readonly stood: number; readonly won: number } {
     return this.#elections;
   }

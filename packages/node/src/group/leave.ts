@@ -2,26 +2,26 @@ import type { ServerId } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Group } from "./group.js";
 
-/** How often it is looked whether the others have taken over. */
+/** The polling interval while waiting for a new leader. */
 const LOOK_MS = 2;
-/** Election timeouts that the others have for it: a transfer that fails takes one. */
+/** The total wait, in election timeouts. A failed transfer takes one. */
 const TIMEOUTS_MAX = 3;
 
 export interface LeaveOptions {
   readonly electionTimeoutMs: number;
   readonly transport: {
-    /** Whether what is sent to that member goes out. */
+    /** Whether the member is connected. */
     reaches(member: ServerId): boolean;
   };
-  /** The node has failed meanwhile: nobody is answered any more. */
+  /** Whether the node has failed in the meantime, so that waiting is pointless. */
   readonly hasFailed: () => boolean;
-  /** Clients' writes are refused from now on. */
+  /** Makes the node reject further client writes. */
   readonly takeNoMore: () => void;
 }
 
 /**
- * Before a planned stop: leadership goes to another member, if there is one that can take it, and what stands in this
- * server's log gets its answer. So nobody who asked is left without one, and nobody waits for an election.
+ * Prepares for a planned stop. It transfers leadership if another member can take over, and waits until the writes in
+ * this server's log are answered. Clients then get all their replies and do not have to wait for an election.
  */
 export async function leave(group: Group, options: LeaveOptions): Promise<void> {
   const { electionTimeoutMs, hasFailed, takeNoMore } = options;
@@ -31,7 +31,7 @@ export async function leave(group: Group, options: LeaveOptions): Promise<void> 
     group.handOver();
     await pause(LOOK_MS);
   }
-  // Nobody took over: clients would write on here, and the last of them never hear what became of it.
+  // No member took over. Unless new writes are rejected, the last ones would never get a reply.
   if (group.leads) takeNoMore();
   while (group.pendingWrites > 0 && group.leader !== null && goesOn()) await pause(LOOK_MS);
 }

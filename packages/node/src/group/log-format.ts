@@ -8,8 +8,8 @@ type Standing = Pick<Raft<LogProposal>, "commitIndex" | "configuration" | "confi
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * The newest format that every member understands; null while that is not known of one of them, or somebody is about to come or
- * go. Of witnesses as well: it is one rule for all.
+ * Returns the newest log format that every member supports, including witnesses. Returns null if it is unknown for some
+ * member, or a membership change is uncommitted.
  */
 export function formatOfAll(
   { commitIndex, configuration, configurationIndex }: Standing,
@@ -27,9 +27,8 @@ export function formatOfAll(
 }
 
 /**
- * Looks at all entries that are yet to be applied: a server that does not understand one of them must not take part, or it would
- * end in the middle of it.
- * @throws {NewerFormatError} a newer version proposed one of them.
+ * Checks the format of all unapplied entries, so that the server fails at startup instead of while applying one.
+ * @throws {NewerFormatError} if a newer version proposed one of them.
  */
 export async function demandKnownFormats(
   log: LogWriter,

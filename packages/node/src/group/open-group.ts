@@ -17,26 +17,26 @@ import { durable, recover } from "./replica/recovery.js";
 import type { Replica } from "./replica/replica.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
-/** The one group that a node hosts today. */
+/** A node hosts only this group. */
 export const FIRST_GROUP = groupId(1);
 
 export interface OpenedGroup {
   readonly group: Group;
-  /** Null at a witness (R24). */
+  /** Null on a witness (R24). */
   readonly data: GroupData | null;
-  /** Closes the store of the group that has stopped; a clean stop makes a checkpoint first. */
+  /** Closes the store after the group has stopped. A clean stop takes a checkpoint first. */
   readonly closeStore: (how: { readonly isClean: boolean }) => Promise<void>;
 }
 
 /**
- * Opens the store at its last checkpoint, and starts the group's core with what the log holds beyond it (S3). A witness has no
- * store (R24). When the opening fails, the store is closed again without a checkpoint; the log stays open, since it is the node's.
- * @throws {DataDirectoryError} DAMAGED: the log does not hold what it must hold.
- * @throws {NewerFormatError} a newer version wrote the log or the store.
+ * Opens the store at its last checkpoint, and starts the Raft core from the log (S3). A witness has no store (R24). On
+ * failure the store is closed without a checkpoint. The log belongs to the node and stays open.
+ * @throws {DataDirectoryError} DAMAGED if the log is missing or does not match the store.
+ * @throws {NewerFormatError} if a newer version wrote the log or the store.
  */
 export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
   const { id, log, options, record } = host;
-  // Without its log this server does not know what it promised, and must not take its old place (R25).
+  // A server that lost its log has forgotten its votes and acknowledgements, and must not rejoin under its id (R25).
   if (record.begun && log.recovered(id) === null) {
     throw new DataDirectoryError(
       "DAMAGED",
@@ -75,7 +75,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     mode: options.fsmSyncMode,
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
-    // A store that met a newer format is not broken, so the operator is told of the format.
+    // A newer format does not mean that the store is broken, so the format error is reported instead.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),
     onNotRemoved: ({ message }: Error) =>
@@ -91,7 +91,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
   return openReplica({ directory, storeOptions, logBase, logFormat, mayHeal, runMark, logger });
 }
 
-/** The entries behind the checkpoint will be applied again, so this node must understand all of them. */
+/** The entries after the checkpoint will be applied again, so this node must support all their formats. */
 async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRestart> {
   const { id, log, logger, record } = host;
   const { appliedIndex } = replica;

@@ -4,34 +4,34 @@ import type { LogIndex, ReadGrant, ServerId } from "raft-ts";
 import type { AppliedSurvey } from "./applied-survey.js";
 import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";
 
-/** The leave to read. */
+/** Permission to serve a linearizable read. */
 export interface ReadPermit {
   /**
-   * Whether what was read since may be answered: to be asked behind every reading, in the turn of the answer. A lease may have
-   * ended meanwhile, while this process stood still (R19); the read is then asked for again, by majority.
+   * Whether the result may be sent. Call this after reading, in the same event-loop turn as the reply, because the
+   * lease may have expired while the process was paused (R19). If it has, the read is confirmed again by a majority.
    */
   isValid(): boolean;
 }
 
-/** Of what a majority has confirmed, and of what may be stale. */
+/** The permit for reads that need no lease: those confirmed by a majority, and those that may be stale. */
 export const LASTING_PERMIT: ReadPermit = { isValid: () => true };
 
-/** How often they are looked at for those that nobody waits for any more. */
+/** The interval at which pending reads are checked for expired deadlines. */
 const EXPIRY_INTERVAL_MS = 50;
 
-/** A read that waits for its turn. It is told exactly once how it went. */
+/** A pending read. Exactly one of `granted` and `refused` is eventually called, once. */
 export interface ReadRequest {
-  /** Monotonic milliseconds after which nobody waits for it any more. */
+  /** The client's deadline, in monotonic milliseconds. */
   readonly expiresAtMs?: number;
-  /** What it reads, if that is known. It then waits only for entries that could change its answer (R28). */
+  /** The key or revision being read, if known. The read then waits only for entries that could affect it (R28). */
   readonly subject?: ReadSubject | null;
-  /** The state may be read now: it shows every write that was acknowledged before the read came, or all of them that bear on `subject`. */
+  /** Called when the store reflects all writes acknowledged before the read arrived, or all that affect `subject`. */
   granted(permit: ReadPermit): void;
-  /** `isLate`: since its time is over. */
+  /** `isLate` is true if the deadline has passed. */
   refused(isLate?: boolean): void;
 }
 
-/** The reads of one turn, each kind by an id of its own; null: there are none. */
+/** The ids of one turn's ordinary reads and majority-only reads. An id is null if there were no such reads. */
 export interface TurnOfReads {
   readonly readId: number | null;
   readonly byMajorityId: number | null;
@@ -48,32 +48,32 @@ const NO_READS: TurnOfReads = { readId: null, byMajorityId: null };
 export interface PendingReadsOptions {
   /** See `Raft.leaseHolds`. */
   readonly leaseHolds: (grant: ReadGrant) => boolean;
-  /** Without it every read waits until its index is applied. */
+  /** Without this, every read waits until its index has been applied. */
   readonly unapplied?: UnappliedEntries;
-  /** It is asked only while `unapplied` finds that the store stands still. */
+  /** The survey runs only while `unapplied` reports that the store is making no progress. */
   readonly survey?: AppliedSurvey;
 }
 
 /** Reads that were granted together. */
 interface GrantedReads {
   readonly grant: ReadGrant;
-  /** The first round of the survey that began after they came. */
+  /** The first survey round that started after these reads arrived. */
   readonly round: number;
   reads: ReadRequest[];
 }
 
-/** Linearizable reads: those of one turn share one read id, and all that wait share one confirmation round (R18). */
+/** Queues linearizable reads. The reads of one turn share a read id, and waiting reads share a quorum round (R18). */
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
   readonly #unapplied: UnappliedEntries | null;
   readonly #survey: AppliedSurvey | null;
   #isStoreStill = false;
   #arriving: ReadRequest[] = [];
-  /** Reads that no lease may grant. */
+  /** Reads that must not be granted by a lease. */
   #arrivingByMajority: ReadRequest[] = [];
   #lastReadId = 0;
   readonly #asked = new ByNumber<AskedReads>();
-  /** Granted, but their index is not applied yet. Few: one for each turn. */
+  /** Granted reads whose index has not been applied yet. The list is short, with one element per turn. */
   #waiting: GrantedReads[] = [];
   #byLease = 0;
   #leaseEnded = 0;
@@ -100,7 +100,7 @@ export class PendingReads {
     return size;
   }
 
-  /** Reads that a lease granted, and how often it was found to have ended before the answer. Since the start. */
+  /** Counts the reads granted by the leader lease, and those whose lease expired before the reply. */
   get leases(): { readonly granted: number; readonly ended: number } {
     return { granted: this.#byLease, ended: this.#leaseEnded };
   }
@@ -110,7 +110,7 @@ export class PendingReads {
     return this.#survey?.firstReadIndex ?? null;
   }
 
-  /** The read ids for everything that came in this turn. */
+  /** Assigns read ids to the reads that arrived in this turn. */
   takeTurn(): TurnOfReads {
     if (this.#arriving.length === 0 && this.#arrivingByMajority.length === 0) return NO_READS;
     const turn = { readId: this.#take(this.#arriving), byMajorityId: this.#take(this.#arrivingByMajority) };
@@ -149,15 +149,15 @@ export class PendingReads {
     for (const { grant, reads } of ready) this.#grant(grant, reads);
   }
 
-  /** Takes another member's question or answer about how far the log is applied (R29). */
+  /** Handles another member's survey request or response (R29). */
   surveyed(from: ServerId, message: SurveyMessage): void {
     this.#survey?.received(from, message);
     if (message.kind === "surveyResponse") this.#grantSurveyed();
   }
 
   /**
-   * Lets reads pass an entry that takes long to apply (R28, R29), and refuses those that nobody waits for any more. What they are to show
-   * may never come: no majority answers, or this server's disk has no room for the entries that it lacks (W12).
+   * Lets reads bypass an entry that is slow to apply (R28, R29), and fails reads whose deadline has passed. They could
+   * otherwise wait forever, if no majority responds or the disk has no room for the missing entries (W12).
    */
   tick(nowMs: number): void {
     this.#survey?.tick();
@@ -172,16 +172,15 @@ export class PendingReads {
     const late: ReadRequest[] = [];
     for (const { readId, reads } of this.#asked.values()) {
       takeLate(reads, nowMs, late);
-      // The answer may never come either.
+      // The core may never answer this read id, so it is removed here.
       if (reads.length === 0) this.#asked.delete(readId);
     }
     for (const { reads } of this.#waiting) takeLate(reads, nowMs, late);
-    // What is to be shown may never come.
     this.#waiting = this.#waiting.filter(({ reads }) => reads.length > 0);
     for (const read of late) read.refused(true);
   }
 
-  /** The node stops. */
+  /** Fails all reads, when the node stops or its store is damaged. */
   abandon(): void {
     const all = [
       this.#arriving,
@@ -203,7 +202,7 @@ export class PendingReads {
     return this.#lastReadId;
   }
 
-  /** Grants those that the unapplied entries cannot affect, and leaves the others in `granted`. */
+  /** Grants the reads that the unapplied entries cannot affect, and leaves the others in `granted`. */
   #letPass(granted: GrantedReads): void {
     const mayPass = this.#unapplied?.passing(granted.grant.index) ?? null;
     if (mayPass === null) return;
@@ -216,11 +215,11 @@ export class PendingReads {
 
   #askOthers(): void {
     this.#survey?.ask();
-    // A cluster of one has nobody to wait for.
+    // A single-node cluster has no responses to wait for.
     this.#grantSurveyed();
   }
 
-  /** Grants those for which no member was ahead of this store when they came (R29). */
+  /** Grants the reads for which the survey shows that no member was ahead of this store (R29). */
   #grantSurveyed(): void {
     const outcome = this.#waiting.length === 0 ? null : (this.#survey?.outcome() ?? null);
     if (outcome === null) return;
@@ -247,7 +246,7 @@ export class PendingReads {
   }
 }
 
-/** Moves those whose time is over from `reads` to `late`. */
+/** Moves the expired reads from `reads` to `late`. */
 function takeLate(reads: ReadRequest[], nowMs: number, late: ReadRequest[]): void {
   let left = 0;
   for (const read of reads) {

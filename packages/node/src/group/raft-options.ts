@@ -4,7 +4,7 @@ import type { NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
-/** What the core of a group's server is configured with. */
+/** Derives the Raft core's options from the node's settings. */
 export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch: number): RaftOptions {
   const heartbeatTicks = Math.max(1, Math.round(options.heartbeatMs / options.tickMs));
   return {
@@ -13,20 +13,20 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
     seed: Number.parseInt(record.serverId.slice(0, 8), 16) + bootEpoch,
     bootEpoch,
     heartbeatTicks,
-    // Both are rounded to ticks: what holds for the times must hold for these too.
+    // The election timeout must still be at least three heartbeats after both are rounded to ticks.
     electionTimeoutTicks: Math.max(
       3 * heartbeatTicks,
       Math.round(options.electionTimeoutMs / options.tickMs),
     ),
-    // Beside what is in flight, writes that nobody waits for any more are uncommitted as well, and hold no permit (C2).
+    // Writes that timed out hold no permit but are still uncommitted, so this exceeds the in-flight limit (C2).
     uncommittedBytesMax: 2 * inflightBytesMax(options),
   };
 }
 
-/** Times of a server, as its ticks make them. */
+/** A server's Raft timings, rounded to whole ticks. */
 export interface Pace {
   readonly heartbeatMs: number;
-  /** The shortest. */
+  /** The lower bound of the randomized election timeout. */
   readonly electionTimeoutMs: number;
 }
 

@@ -9,7 +9,7 @@ import { unavailable } from "../base/refusals.js";
 /** The parts that a node serves from, once its group is open. */
 export interface Serving extends OpenedGroup {
   readonly log: LogWriter;
-  /** Null at a witness, and while a snapshot replaces the store (S10). */
+  /** Null on a witness, and while a snapshot is replacing the store (S10). */
   readonly store: Store | null;
 }
 
@@ -17,33 +17,33 @@ export interface Serving extends OpenedGroup {
 export interface ServingGroup {
   readonly group: Group;
   readonly store: Store | null;
-  /** Null at a witness (R24). */
+  /** Null on a witness (R24). */
   readonly data: {
     readonly replica: { readonly machine: StateMachine; readonly users: UsersView | null };
   } | null;
 }
 
-/** What can be read at this moment. Not to be kept over a turn: a snapshot may take its place (S10). */
+/** The currently readable state. Do not keep it across event-loop turns, since a snapshot may replace it (S10). */
 export interface ServingData {
   readonly group: Group;
   readonly store: Store;
   readonly machine: StateMachine;
 }
 
-/** Null when this node has nothing to show, or must not show it (W1). */
+/** Returns null if this node has no data, or must not serve it (W1). */
 export function readableData(serving: ServingGroup | null): ServingData | null {
   if (serving === null || serving.store === null || serving.data === null) return null;
   return { group: serving.group, store: serving.store, machine: serving.data.replica.machine };
 }
 
-/** Why a read is not answered here. */
+/** Returns the error for a read that this node cannot serve. */
 export function readRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal {
   if (serving === null) return unavailable(whyNot());
   const { group, store } = serving;
   return { code: "UNAVAILABLE", message: whyNoRead(group.hasData, store === null), leader: group.leader };
 }
 
-/** Returns null if this node serves watches. It does while it installs a snapshot, and the watches wait for that. */
+/** Returns the error for a watch, or null if it can be served. Watches simply wait while a snapshot is installed. */
 export function watchRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal | null {
   if (serving === null) return unavailable(whyNot());
   return serving.group.hasData ? null : unavailable("this node is a witness: it has no data");

@@ -1,20 +1,20 @@
 import { readFrames } from "raft-ts";
 
-/** The disk's room, as far as a group must know of it. */
+/** The part of `DiskSpace` that a group needs. */
 export interface SpaceForEntries {
   readonly takesEntries: boolean;
-  /** Whether there is more than what must stay free: for what may go at any time. */
+  /** Whether there is enough space to keep optional data, such as spare log segments. */
   readonly hasSpare: boolean;
-  /** So many bytes of entries were taken. */
+  /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void;
 }
 
 /**
- * Whether a server without space lets this append pass by, as if it had been lost on the way: so it acknowledges
- * nothing that it has no room for (W12). Entries of the leader's own are small, and are what reads and votes stand on:
- * they are taken. An empty append is let pass by too: answered, it would make the leader send its whole window again, for
- * nothing. With room again, the next one that follows a heartbeat brings the two together (R12).
- * @throws {FrameError} the bytes are not what they claim to be.
+ * Whether a server with a full disk must drop this append, so that it never acknowledges entries it cannot store (W12).
+ * No-op and configuration entries are accepted, because they are small and reads and elections depend on them. An empty
+ * append is dropped, since a reply would make the leader resend its whole window. Once there is space again, the append
+ * that follows the next heartbeat resumes replication (R12).
+ * @throws {FrameError} if the entries are malformed.
  */
 export function needsRoom(entries: Buffer): boolean {
   if (entries.length === 0) return true;

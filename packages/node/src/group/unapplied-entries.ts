@@ -6,7 +6,7 @@ import type { Store } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { Frame, LogIndex } from "raft-ts";
 
-/** So many bytes of entries are decoded at one time, a millisecond or two (C5). */
+/** The most bytes of entries decoded at a time, which takes a millisecond or two (C5). */
 const LOOK_BYTES_MAX = 256 * 1024;
 /** Commands that change no key and make no revision unreadable. */
 const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
@@ -25,43 +25,43 @@ const OF_STREAMS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "streamUpkeep",
 ] as const);
 
-/** A get or a range. Of these the answer depends on a known part of the state. */
+/** The part of the state on which a get or range read depends. */
 export interface ReadSubject {
   /** The key of a get. */
   readonly key?: Uint8Array;
-  /** 0: the latest. */
+  /** The revision to read, or 0 for the latest. */
   readonly revision: number;
 }
 
 export interface UnappliedEntriesOptions {
-  /** Null while there is none to read. */
+  /** Returns null while the store is unavailable. */
   readonly store: () => Pick<Store, "applied" | "revision" | "get"> | null;
-  /** This must be `Applies.commitIndex`, since the core's says nothing about the entries that the log holds now. */
+  /** This must be `Applies.commitIndex`. The core's commit index may refer to entries that are not in the log yet. */
   readonly commitIndex: () => LogIndex;
   /** See `LogWriter.cached`. */
   readonly cached: (from: LogIndex, to: LogIndex, maxBytes: number) => readonly Frame[] | null;
 }
 
 /**
- * Tells which reads need not wait for the committed entries that the store has not applied yet (R28).
+ * Determines which reads need not wait for committed entries that the store has not applied yet (R28).
  *
- * Another node may have applied those entries, and told any client of them. So a read may pass them only if its answer is the same
- * before and after them: a get of a key that none of them can change, or a read of a revision that is there. A range or a transaction at
- * the latest revision never is, since it tells that revision, and the caller may go on to read other keys at it. Those pass only by the word of
- * all members: see `AppliedSurvey`.
+ * Another node may already have applied those entries and answered clients. A read may therefore bypass them only if
+ * they cannot change its result: a get of a key that they do not touch, or a read at an existing revision. A range or
+ * transaction at the latest revision never qualifies, because it returns that revision and the caller may read other
+ * keys at it. Such reads need an `AppliedSurvey`.
  */
 export class UnappliedEntries {
   readonly #options: UnappliedEntriesOptions;
-  /** What the store had applied at the last tick; -1 before the first. */
+  /** The store's applied index at the last tick, or -1 before the first. */
   #appliedIndex = -1;
-  /** Of the entries behind that. */
+  /** The possible effects of the entries after that index. */
   #changes = new PossibleChanges(0);
 
   constructor(options: UnappliedEntriesOptions) {
     this.#options = options;
   }
 
-  /** Called at each tick at which reads wait. Entries are looked at only while the store stands still, as it does for a large deletion. */
+  /** Returns whether the store has made no progress since the last tick. Only then are entries decoded. */
   tick(): boolean {
     const appliedIndex = this.#options.store()?.applied.index ?? -1;
     if (appliedIndex === this.#appliedIndex) return true;
@@ -70,12 +70,12 @@ export class UnappliedEntries {
     return false;
   }
 
-  /** Returns a test for the reads that were granted `index`, valid in this turn; null when none of them may go yet. */
+  /** Returns a predicate, valid for this turn, for whether a read at `index` may proceed. Null means that none may. */
   passing(index: LogIndex): ((subject: ReadSubject | null) => boolean) | null {
     if (this.#appliedIndex < 0) return null;
     const store = this.#options.store();
     if (store?.applied.index !== this.#appliedIndex) return null;
-    // The applier tells of a batch at its end, and the long entry may stand in the middle of one.
+    // The store may already have reached `index`, because the applier only reports at the end of a batch.
     if (index <= this.#appliedIndex) return () => true;
     if (!this.#lookUpTo(index)) return null;
     const changes = this.#changes;
@@ -88,11 +88,11 @@ export class UnappliedEntries {
     };
   }
 
-  /** False when the entries up to `index` are not all known yet. */
+  /** Decodes the entries up to `index`. Returns false if some are not available yet. */
   #lookUpTo(index: LogIndex): boolean {
     const changes = this.#changes;
     if (index <= changes.lastIndex) return true;
-    // What a follower has beyond its commit index may be another leader's entries.
+    // A follower's entries beyond its commit index may still be replaced.
     if (index > this.#options.commitIndex()) return false;
     const frames = this.#options.cached(logIndex(changes.lastIndex + 1), logIndex(index + 1), LOOK_BYTES_MAX);
     for (const frame of frames ?? []) changes.add(frame);
@@ -100,7 +100,7 @@ export class UnappliedEntries {
   }
 }
 
-/** Null when the key cannot be read. The read then waits, and meets the same error in its turn. */
+/** Returns the key's lease, or null if the key cannot be read. The read then waits and reports the error itself. */
 function leaseOf(store: Pick<Store, "get">, key: Uint8Array): number | null {
   try {
     return store.get(key)?.lease ?? 0;
@@ -109,10 +109,10 @@ function leaseOf(store: Pick<Store, "get">, key: Uint8Array): number | null {
   }
 }
 
-/** The keys that some entries may change, whichever way their conditions turn out. */
+/** The keys that a sequence of entries may change, whichever branches their transactions take. */
 class PossibleChanges {
   lastIndex: number;
-  /** One of them has effects that are not followed here. */
+  /** Whether some entry has effects that this class does not track. */
   isUnknown = false;
   compacts = false;
   readonly #keys = new Set<string>();
@@ -131,12 +131,12 @@ class PossibleChanges {
     try {
       this.#addCommand(decode(source.subarray(bodyFrom, end)).command);
     } catch {
-      // The applier reports what is wrong with it (F4).
+      // The applier will report the malformed entry (F4).
       this.isUnknown = true;
     }
   }
 
-  /** Whether one of them names the key. */
+  /** Whether some entry may write or delete the key directly. */
   has(key: Uint8Array): boolean {
     const isIn = ({ end, start }: KeyRange): boolean =>
       Buffer.compare(start, key) <= 0 && (end === null || Buffer.compare(key, end) < 0);
@@ -148,7 +148,7 @@ class PossibleChanges {
     return this.#expires || this.#revoked.size > 0;
   }
 
-  /** Whether a key with this lease may be deleted with it. A key gets another lease only from an entry that names it. */
+  /** Whether the entries may end this lease. A key's lease only changes through an entry that `has` detects. */
   endsLease(lease: number | null): boolean {
     return lease === null || this.#revoked.has(lease) || (lease !== 0 && this.#expires);
   }
@@ -166,7 +166,7 @@ class PossibleChanges {
     else if (command.kind !== "get" && !HARMLESS.has(command.kind)) this.isUnknown = true;
   }
 
-  /** Keeps copies, since the log reuses the memory of its entries. */
+  /** The range is copied, because the log reuses the memory of its entries. */
   #addRange(range: KeyRange): void {
     const { end, start } = range;
     if (isOneKey(range)) this.#keys.add(nameOf(start));

@@ -27,27 +27,28 @@ const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
   | keyof typeof KNOBS
 )[];
 
-/** Variables of ours that are no setting of a node. */
+/** raftkv's environment variables that are not node settings. */
 const OTHER_VARIABLES =
   /^RAFTKV_(?:CONFIG|ENDPOINTS|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
 
 type Statfs = (path: string) => Promise<FileSystemSpace>;
 
-/** A node that could be started as it was told. */
+/** The result of a successful `checkStart`. */
 export interface StartReport {
   readonly options: NodeOptions;
-  /** Whether the directory holds a node already. */
+  /** Whether the directory already holds a node. */
   readonly resumes: boolean;
-  /** Every setting that is given, and where. */
+  /** Every setting that was given, with its source. */
   readonly given: readonly { readonly option: string; readonly setting: string; readonly text: string }[];
-  /** What does not keep the node from starting, and may yet not be meant. */
+  /** Warnings about things that do not prevent a start but may be unintended. */
   readonly remarks: readonly string[];
 }
 
 /**
- * Looks at everything that a start would need, and changes nothing: settings, what the data directory holds, whether it
- * can be written, whether the addresses are this machine's.
- * @throws what `parseNodeOptions` and `startNode` would throw. @throws {ReplicaDiffersError} it would start, and never serve.
+ * Checks that a node could start, without changing anything. It validates the settings, the contents and permissions of
+ * the data directory, and that the listen addresses belong to this machine.
+ * @throws the errors that `parseNodeOptions` and `startNode` would throw.
+ * @throws {ReplicaDiffersError} if the replica is quarantined, so that the node would start but never serve.
  */
 export async function checkStart(
   raw: RawNodeOptions,
@@ -91,7 +92,7 @@ async function spaceRemarks(
   return [`${freeBytes} bytes are free in ${path}: below ${neededBytes} the node refuses writes (NO_SPACE)`];
 }
 
-/** @throws {ListenError} the address is none of this machine's, or not for this user. */
+/** @throws {ListenError} if the address does not belong to this machine, or this user may not bind it. */
 async function addressRemarks(address: HostPort): Promise<string[]> {
   try {
     await tryAddress(address);
@@ -107,7 +108,7 @@ function certificateRemarks(files: CertificateFiles | null, advertised: HostPort
   return files === null ? [] : remarksOn(files, readCertificates(files), advertised.host);
 }
 
-/** A misspelt variable is no error, since Kubernetes sets some of its own; but it has no effect. */
+/** An unknown variable is only a warning, because Kubernetes sets `RAFTKV_` variables of its own. */
 function unknownVariables(environment: Environment): string[] {
   const known = new Set(OPTIONS.map(environmentNameOf));
   return Object.keys(environment)

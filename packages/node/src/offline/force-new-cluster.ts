@@ -13,21 +13,21 @@ import { isWitness, newServerId, openRecordOf, saveRecord } from "../data-dir/id
 import type { NodeRecord } from "../data-dir/identity.js";
 import { readQuarantine } from "../data-dir/quarantine.js";
 
-/** What a survivor has, and what would become of it. */
+/** The state of a surviving member's data directory. */
 export interface Survivor {
   readonly name: string;
   readonly dataDir: string;
   readonly clusterId: string;
-  /** The members of the configuration in force here. */
+  /** The names of the members that it last knew. */
   readonly members: readonly string[];
-  /** The cluster had removed it, and went on without it. */
+  /** Whether the cluster had removed this member and continued without it. */
   readonly removed: boolean;
-  /** Of the last entry that is on this disk. */
+  /** The index of the last entry in its log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** Up to here it is known from this disk that entries were committed. */
+  /** The index up to which this directory proves that entries were committed. */
   readonly committedIndex: number;
-  /** The store's revision there. */
+  /** The store's revision at `committedIndex`. */
   readonly revision: number;
 }
 
@@ -36,14 +36,13 @@ export interface ForcedCluster extends Survivor {
 }
 
 /**
- * Makes a cluster of one member, with an id of its own, out of what one survivor has: for a cluster that lost its majority for
- * good. Everything in the survivor's log is kept and becomes committed, also what may never have been; what others
- * had acknowledged beyond it is lost. The configuration entry behind it names this server alone, under a new server id,
- * so none of what the old one promised binds it, and no member of the old cluster can take part (R21, R25).
- * @param decide sees what there is before anything is changed. False leaves it as it is.
- * @returns null when it was not to be done.
- * @throws {DataDirectoryError} NO_DATA: there is no node with data; FOREIGN_DATA: it is another user's; DAMAGED. @throws {WalLockedError} the node runs; and what the
- *   log and the store throw when they are damaged.
+ * Turns one survivor of a cluster that has permanently lost its majority into a new single-member cluster. Every entry
+ * in the survivor's log becomes committed, even if it never was, and later writes that only other members stored are
+ * lost. The server gets a new id, so its old votes do not bind it and old members cannot connect (R21, R25).
+ * @param decide is shown the survivor's state before anything is changed. It returns false to cancel.
+ * @returns null if `decide` cancelled.
+ * @throws {DataDirectoryError} NO_DATA if there is no data member, FOREIGN_DATA if another user owns it, or DAMAGED.
+ * @throws {WalLockedError} if the node is running. Errors from a damaged log or store are passed on.
  */
 export async function forceNewCluster(
   dataDir: string,
@@ -53,7 +52,7 @@ export async function forceNewCluster(
   const log = await LogWriter.open({ dir: join(dataDir, "wal"), enableMemtable: false });
   try {
     const record = openRecordOf(dataDir);
-    // The log tells them once.
+    // The log returns the shapes only once.
     const shapes = log.shapes(FIRST_GROUP);
     const survivor = await look(dataDir, record, log, shapes);
     if (!decide(survivor)) return null;
@@ -64,9 +63,9 @@ export async function forceNewCluster(
   }
 }
 
-/** An opening begins a new segment of the log, which belongs to whoever runs this: the node could not read it. */
+/** Checks that this user owns the log. Opening it creates a segment, which the node's user must be able to read. */
 export function demandOwner(dataDir: string): void {
-  // Above it may be a volume, which is somebody else's.
+  // The log directory is checked, because the data directory may be a volume owned by another user.
   const log = lookAt(join(dataDir, "wal"));
   if (log === null)
     throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node that has taken part in a cluster`);
@@ -79,7 +78,7 @@ export function demandOwner(dataDir: string): void {
   );
 }
 
-/** Null: it is not there. What may not be looked at can be: nobody must take a survivor for lost. */
+/** Returns null if the path does not exist. A permission error throws, so that a survivor is not mistaken for lost. */
 function lookAt(path: string): Stats | null {
   try {
     return statSync(path, { throwIfNoEntry: false }) ?? null;
@@ -138,7 +137,7 @@ async function look(
   };
 }
 
-/** Stopped in between, the directory is that of no cluster, and the command is to be run again. */
+/** If this is interrupted, the directory is marked as unfinished and the command must be run again. */
 async function carryOut(
   dataDir: string,
   record: NodeRecord,
@@ -179,7 +178,7 @@ async function carryOut(
   return clusterId;
 }
 
-/** The latest configuration in the log, committed or not (R21). */
+/** Returns the latest configuration in the log, whether or not it is committed (R21). */
 function inForce(log: LogWriter, shapes: RecoveredShapes | null): Configuration | null {
   const last = shapes?.configurations.at(-1);
   return last === undefined

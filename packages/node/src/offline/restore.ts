@@ -23,23 +23,23 @@ import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
-/** Half of what a whole number can be: there are revisions behind it for as long as anybody writes. */
+/** Half of the safe integer range, which leaves the new cluster more revisions than it can ever use. */
 const REVISION_MAX = 2 ** 52;
 
 export interface RestoreOptions {
-  /** What `snapshot save` wrote. */
+  /** The path of a file written by `raftkv snapshot save`. */
   readonly file: string;
   /** All members of the new cluster. */
   readonly members: readonly InitialMember[];
-  /** Those whose data directories are made here. */
+  /** The members whose data directories are created by this call. */
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
-  /** How many revisions the new cluster leaves out, so that none that clients of the old one may have seen comes again. */
+  /** The number of revisions to skip, so that no revision that clients of the old cluster have seen is reused. */
   readonly bumpRevision: number;
-  /** Reads and watches of older revisions are to fail: clients must not believe that they go on where they were. */
+  /** Makes reads and watches of older revisions fail, so that clients do not assume they can resume where they were. */
   readonly markCompacted: boolean;
-  /** Nothing expires, is trimmed or is compacted by its age until the operator resumes that. */
+  /** Suspends expiry, trimming and age-based compaction until the operator resumes them. */
   readonly holdExpiry?: boolean;
-  /** Reads every new store again and compares its hash with what was restored. */
+  /** Verifies each new store by reading it back and comparing its hash with the snapshot's. */
   readonly control: boolean;
   readonly onProgress: (bytes: number, total: number) => void;
 }
@@ -62,22 +62,22 @@ export interface Restored {
   readonly revision: number;
   readonly floor: number;
   readonly keys: number;
-  /** Names what the members of the new cluster begin with: they talk only to those with the same one. */
+  /** A fingerprint of the snapshot and the restore options. Members form a cluster only if theirs are equal. */
   readonly source: string;
-  /** Of the keys and values, which `inspectSnapshot` names too; null unless they were controlled. */
+  /** The hash of the keys and values, as `inspectSnapshot` reports it. Null unless `control` was set. */
   readonly hash: string | null;
-  /** Of the state that every member begins with, when it was controlled. It is not the file's: see `changedHead`. */
+  /** The hash of the restored state, which omits the snapshot's sessions. Null unless `control` was set. */
   readonly stateHash: string | null;
 }
 
-/** Where a data directory is being made. */
+/** A data directory to clean up if the restore fails. */
 interface Place {
   readonly dataDir: string;
-  /** The outermost directory that was not there before; null when all were. */
+  /** The outermost directory that the restore created, or null if all existed. */
   readonly outermost: string | null;
 }
 
-/** One data directory in the making. */
+/** A data directory that is being restored. */
 interface Making {
   readonly name: string;
   readonly dataDir: string;
@@ -87,10 +87,10 @@ interface Making {
 }
 
 /**
- * Makes data directories of members of a new cluster out of a saved snapshot. `node.json` comes last: a directory is one of
- * a node when everything in it is durable, and is refused by `node start` until then. When it fails, what was made is removed, and
- * nothing else.
- * @throws {SnapshotFileError} the snapshot is damaged. @throws {DataDirectoryError} FOREIGN_DATA: something is there already.
+ * Creates the data directories of a new cluster's members from a saved snapshot. `node.json` is written last, so `node
+ * start` rejects a directory until all its contents are durable. A failed restore removes only the files it created.
+ * @throws {SnapshotFileError} if the snapshot is damaged.
+ * @throws {DataDirectoryError} FOREIGN_DATA if a directory is not empty.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   warnOfUnknown("restoreSnapshot()", options, OPTION_NAMES);
@@ -116,18 +116,18 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
       making.push(await begin({ name, dataDir }, members));
     }
     const restored = await restore(options, making);
-    // The node tells at its start of a marker that cannot be made.
+    // Warnings are dropped here, because the node repeats them when it starts.
     for (const { dataDir } of targets) markMounts(resolve(dataDir));
     return restored;
   } catch (error) {
     for (const { writer } of making) await writer?.abort();
-    // The first may have made what all are in.
+    // The order is reversed, because the first target may have created the common parent directory.
     for (const place of places.toReversed()) await takeAway(place);
     throw error;
   }
 }
 
-/** The directory was empty, or was not there: what a node has in it was made here. */
+/** The directory was empty or missing before, so any node files in it were created by this restore. */
 async function takeAway({ dataDir, outermost }: Place): Promise<void> {
   for (const name of ["node.json.tmp", "node.json", "groups"])
     await rm(join(dataDir, name), { recursive: true, force: true });
@@ -137,12 +137,12 @@ async function takeAway({ dataDir, outermost }: Place): Promise<void> {
     await rmdir(at);
     for (; at !== outermost; at = dirname(at)) await rmdir(dirname(at));
   } catch (error) {
-    // Somebody else has put something there.
+    // Another process has put files there, so the directory stays.
     if ((error as NodeJS.ErrnoException).code !== "ENOTEMPTY") throw error;
   }
 }
 
-/** The names in a directory, without the `lost+found` that every fresh disk has. */
+/** Lists a directory, without the `lost+found` that every new file system has. */
 async function namesIn(directory: string): Promise<readonly string[]> {
   const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return [];
@@ -152,7 +152,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
 }
 
 async function demandEmpty(dataDir: string): Promise<void> {
-  // The log may have a fresh disk of its own.
+  // The log may be on an empty disk of its own.
   const log = join(dataDir, "wal");
   const isLogEmpty =
     statSync(log, { throwIfNoEntry: false })?.isDirectory() === true && (await namesIn(log)).length === 0;
@@ -196,7 +196,7 @@ async function restore(options: RestoreOptions, making: readonly Making[]): Prom
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
-/** Every chunk, once it was judged, goes into every store. */
+/** Verifies each chunk of the file and writes it to every store. */
 async function readInto(options: RestoreOptions, making: readonly Making[]): Promise<SnapshotFileParser> {
   const total = statSync(options.file).size;
   let chunks: Buffer[] = [];
@@ -215,9 +215,8 @@ async function readInto(options: RestoreOptions, making: readonly Making[]): Pro
 }
 
 /**
- * Where the new cluster begins. Leases stay, with the keys that are attached to them: the first entry of the new cluster
- * renews them in full (F5). Sessions go: each is a conversation of a client with the old cluster, in which it may have received answers that
- * the snapshot knows nothing of; a client that comes here opens a new one.
+ * Returns the new cluster's initial checkpoint. Leases and their keys are kept, and the first entry renews them in full
+ * (F5). Sessions are dropped, because their clients may have received replies that the snapshot does not contain.
  */
 async function changedHead(
   head: Checkpoint,
@@ -236,13 +235,13 @@ async function changedHead(
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 
-/** Members that were restored from one snapshot in different ways would be different replicas. */
+/** The options are part of the fingerprint, because different options would produce different replicas. */
 function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
   const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
   return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);
 }
 
-/** Opens each store as a node would, and reads all of it: it is what the file says. @returns its hash. */
+/** Opens each store as a node would, verifies its contents against the snapshot, and returns the state hash. */
 async function controlled(making: readonly Making[], head: Checkpoint, contents: string): Promise<string> {
   const expected = hashWhole(head, contents, await hashSmallState(head.state, head.floor));
   for (const { dataDir, groupDir, writer } of making) {

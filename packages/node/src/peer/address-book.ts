@@ -67,8 +67,8 @@ export class AddressBook {
 }
 
 /**
- * Whether a node may have changed its address. Until the first membership change, each node uses the addresses it was
- * started with, which may be private routes such as tunnels. Those are bypassed only if the member has moved.
+ * Whether a node may have changed its address. Before the first membership change, each node uses the addresses it was
+ * started with, which may be private routes such as tunnels. They are bypassed only if the member has moved.
  */
 function mayHaveMoved({ advertisePeer, members, membersIndex, serverId }: PeerIdentity): boolean {
   return (

@@ -8,8 +8,8 @@ function pathIn(directory: string): string {
 }
 
 /**
- * Keeps the store in `directory` from serving after a restart (S12). The note names the store's generation, 0 if that is not
- * known, so the rename that installs a snapshot also ends the note's effect. Returns false if the disk has no room for it.
+ * Records the damage, so that the store does not serve after a restart (S12). The note names the store's generation (0
+ * if unknown), so installing a snapshot invalidates it atomically. Returns false if the disk is full.
  */
 export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): boolean {
   const { expected, file, found } = damage;
@@ -24,8 +24,8 @@ export function saveDamageNote(directory: string, generation: number, damage: St
 }
 
 /**
- * Returns the damage that was noted for this store, or null. A note that cannot be read counts for any store.
- * @param generation the one that the checkpoint names; null without a readable checkpoint.
+ * Returns the damage recorded for this store, or null. An unreadable note applies to every generation.
+ * @param generation the generation in the store's checkpoint, or null if there is no readable checkpoint.
  */
 export function readDamageNote(directory: string, generation: number | null): StoreCorruptError | null {
   const path = pathIn(directory);

@@ -13,9 +13,9 @@ import type { LogProposal } from "../writes/log-proposal.js";
 import { removeDamageNote, saveDamageNote } from "./damage-note.js";
 import { Sources } from "./sources.js";
 
-/** The log says again after this time that the store is not whole yet. */
+/** The interval between warnings that the store has not healed yet. */
 const REMIND_MS = 30_000;
-/** A note of the damage that found no room on the disk is tried again after this time. */
+/** The retry interval for writing the damage note when the disk is full. */
 const NOTE_AGAIN_MS = 250;
 
 export interface HealingOptions {
@@ -25,35 +25,35 @@ export interface HealingOptions {
   readonly applier: Applies;
   readonly snapshots: GroupSnapshots;
   readonly idleMs: number;
-  /** Damage beyond so many healings ends the node. */
+  /** After this many healings, further damage is fatal. */
   readonly healingsMax: number;
   readonly logger: Logger;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly isStopped: () => boolean;
-  /** Nothing is applied or read from now on, so waiting requests and watches must be ended. */
+  /** Called when healing starts. Nothing is applied or read until it ends, so requests and watches must be failed. */
   readonly onBegun: () => void;
-  /** Everything up to `index` is there, and can be read. */
+  /** Called when a snapshot up to `index` has been installed and can be read. */
   readonly onInstalled: (index: LogIndex) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * Replaces a damaged store with a snapshot of another member, while the core goes on voting and acknowledging (R26, S12). The
- * snapshot is fetched beside the damaged store, waits until this server's own log has reached its index, and is made live by a
- * rename. A snapshot that a leader sends because this server is behind goes first, and heals as well.
+ * Replaces a damaged store with a snapshot from another member, while the Raft core keeps voting and acknowledging
+ * entries (R26, S12). The snapshot is downloaded next to the damaged store, and is renamed into place once the local
+ * log has reached its index. If the leader sends a snapshot because this server is behind, that one is used instead.
  */
 export class Healing {
   readonly #options: HealingOptions;
   readonly #sources: Sources;
   #damage: StoreCorruptError | null = null;
-  /** Readers of the store that was replaced last may still report this. */
+  /** The damage of the last store replaced. Reads that were still running may report it again. */
   #healedDamage: StoreCorruptError | null = null;
-  /** Resolves when the batch that was being applied has ended. */
+  /** Resolves when the batch that was being applied has finished. */
   #suspended = Promise.resolve();
   #isInstalling = false;
   #beganMs = 0;
   #remindedMs = 0;
-  /** When to write the note of the damage; Infinity once it is on the disk. */
+  /** When to try writing the damage note, or Infinity once it is on disk. */
   #noteAtMs = Infinity;
   #healed = 0;
 
@@ -68,7 +68,7 @@ export class Healing {
     if (replica.damage !== null && raft.status().isStoreDamaged) this.#begin(replica.damage);
   }
 
-  /** Why this node serves nothing at present; null while its store is whole. */
+  /** The reason why this node is not serving, or null if its store is intact. */
   get reason(): string | null {
     if (this.#damage === null) return null;
     return `its store is damaged, and heals from a snapshot of another member: ${this.#damage.message}`;
@@ -78,12 +78,12 @@ export class Healing {
     return this.#damage !== null;
   }
 
-  /** Stores that were replaced since the start. */
+  /** The number of stores replaced since the node started. */
   get healed(): number {
     return this.#healed;
   }
 
-  /** Returns true if `error` is damage of the store that is healed, from now on or already. Any other error ends the node. */
+  /** Starts healing if `error` is store damage. Returns false if the error cannot be healed, which is fatal. */
   takes(error: unknown): boolean {
     const { isStopped, onBegun, onFailed, replica, step } = this.#options;
     const damage = levelFailure(replica.directory, error);
@@ -103,7 +103,7 @@ export class Healing {
 
   tick(nowMs: number): void {
     const { onFailed, replica, snapshots } = this.#options;
-    // A store that was opened a moment ago may have found damage before anybody listened.
+    // A newly opened store may have found damage before the listener was attached.
     const damage = this.#damage ?? replica.damage;
     if (damage === null || this.#isInstalling) return;
     if (!this.takes(damage) || this.#others().length === 0) {
@@ -134,7 +134,7 @@ export class Healing {
     this.#sources.lost(peer);
   }
 
-  /** A snapshot of `index` has taken the place of the store, damaged or not. */
+  /** Ends the healing, if any, after a snapshot at `index` has replaced the store. */
   replaced(index: LogIndex): void {
     if (this.#damage === null) return;
     const { applier, logger, replica, step } = this.#options;
@@ -163,8 +163,8 @@ export class Healing {
   }
 
   /**
-   * A full disk must not cost the cluster this vote (R26). A restart without the note is as one just before the damage was found:
-   * every read is verified (S11), so it is found again.
+   * Writes the damage note. A full disk is not fatal, because the cluster may need this vote (R26). After a restart
+   * without the note the damage is simply found again, since every read is verified (S11).
    */
   #note(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
@@ -173,7 +173,7 @@ export class Healing {
     return isSaved;
   }
 
-  /** A snapshot below this index would take back what readers have seen, or leave a gap before the log. */
+  /** A snapshot below this index would undo writes that readers have seen, or leave a gap before the log. */
   #leastIndex(): LogIndex {
     const { applier, raft, replica } = this.#options;
     return logIndex(Math.max(raft.status().appliedIndex, applier.appliedIndex, replica.appliedIndex));
@@ -186,7 +186,7 @@ export class Healing {
 
   #ask(nowMs: number): void {
     const { snapshots } = this.#options;
-    // The source is not to blame while its chunks wait for this node's disk.
+    // The source must not time out while its chunks are waiting for this node's disk.
     if (snapshots.isTakingIn) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);

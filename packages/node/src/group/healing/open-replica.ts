@@ -8,19 +8,19 @@ import type { RunMark } from "./run-mark.js";
 export interface OpenReplicaOptions {
   readonly directory: string;
   readonly storeOptions: Partial<StoreOptions>;
-  /** What the group's log begins behind; null when there is no log yet. */
+  /** The position after which the group's log starts, or null if there is no log yet. */
   readonly logBase: LogBegin | null;
   readonly logFormat: number;
-  /** Another member has data, and healing is not switched off. */
+  /** Whether healing is enabled and another member has data. */
   readonly mayHeal: boolean;
   readonly runMark: RunMark;
   readonly logger: Logger;
 }
 
 /**
- * Opens a group's store. One that is damaged, or was found so before the restart, is left as it is for a snapshot to replace (S12).
- * A node that may not heal tries its store whatever was noted.
- * @throws {StoreCorruptError} the store is damaged, and cannot heal.
+ * Opens a group's store. A store that is damaged, or was marked as damaged before the restart, stays closed until a
+ * snapshot replaces it (S12). A node that cannot heal ignores the mark and tries to open the store.
+ * @throws {StoreCorruptError} if the store is damaged and cannot be healed.
  */
 export async function openReplica(options: OpenReplicaOptions): Promise<Replica> {
   const { directory, mayHeal, logBase, logFormat, storeOptions } = options;
@@ -38,7 +38,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
 
 async function openWhole(options: OpenReplicaOptions): Promise<Replica> {
   const { directory, mayHeal, logBase, logFormat, storeOptions } = options;
-  // This may complete the installation of a leader's snapshot, of which no note speaks.
+  // This may finish installing a leader's snapshot, which makes an existing damage note obsolete.
   await settleSnapshot(directory, logBase);
   const generation = (await peekCheckpoint(directory))?.generation ?? null;
   const noted = readDamageNote(directory, generation);

@@ -3,7 +3,7 @@ import type { MemberRecord } from "../../data-dir/identity.js";
 import { formatHostPort } from "../../settings/host-port.js";
 import type { GivenNodeOptions } from "../../settings/given-options.js";
 
-/** What an operator does about a data directory that is damaged and cannot heal, with the exact commands. */
+/** Returns instructions, with exact commands, for recovering from a damaged data directory that cannot heal. */
 export function remedyFor(options: GivenNodeOptions): string {
   const { advertisePeer, dataDir, name } = options;
   const members = membersOf(options);
@@ -23,7 +23,7 @@ function membersOf(options: GivenNodeOptions): readonly Pick<MemberRecord, "name
   try {
     return openRecordOf(options.dataDir).members;
   } catch {
-    // node.json may be what is damaged. A node that joined may have been given only one other member.
+    // node.json itself may be damaged. The options are a fallback, but a joining node's list may be incomplete.
     const given = (options.initialCluster ?? []).map((member) => ({
       ...member,
       peer: formatHostPort(member),

@@ -6,9 +6,9 @@ import { isDiskFull } from "../../data-dir/durable-file.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { OpeningLines } from "../../log-lines/opening-lines.js";
 
-/** A start after a crash verifies LevelDB's tables for at most this time. */
+/** The time limit for verifying LevelDB's tables at startup after a crash. */
 const VERIFY_MS = 1_000;
-/** A second crash within this time may come from a table that the start had no time for. */
+/** A second crash within this time may be due to an unverified table, so the next start verifies all of them. */
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =
@@ -17,9 +17,9 @@ const CAUSE =
 class OutOfTime extends Error {}
 
 /**
- * The file `running` beside a store, which stays when the process dies. LevelDB maps its tables into memory, where a page that
- * cannot be read raises SIGBUS (mmap(2)), and it aborts at some damage. JavaScript can handle neither, so the next start looks
- * for the cause. The file is not synced, since a power loss is no such end.
+ * Maintains the file `running` next to a store, which is left behind if the process crashes. LevelDB memory-maps its
+ * tables, so an unreadable page raises SIGBUS (mmap(2)), and some damage makes it abort. JavaScript can catch neither,
+ * so the next start verifies the tables. The file is not synced, because a power loss needs no such check.
  */
 export class RunMark {
   readonly #directory: string;
@@ -32,8 +32,8 @@ export class RunMark {
   }
 
   /**
-   * Marks the run as begun, before the store is opened. After a crash it first verifies LevelDB's tables with plain reads.
-   * @throws {StoreCorruptError} a table is damaged or cannot be read.
+   * Creates the file before the store is opened. After a crash it first verifies LevelDB's tables with plain reads.
+   * @throws {StoreCorruptError} if a table is damaged or unreadable.
    */
   async begin(logger: Logger): Promise<void> {
     const areVerified = !existsSync(this.#path) || (await this.#verify(logger));
@@ -43,18 +43,18 @@ export class RunMark {
     this.#timer.unref();
   }
 
-  /** Marks a run that leaves its damaged store closed, and goes on with the one that replaces it. */
+  /** Creates the file without verifying, when the store is known to be damaged and will be replaced. */
   beginUnopened(): void {
     this.#write("");
   }
 
-  /** The store is closed. The mark stays unless the stop was clean. */
+  /** Called after the store is closed. The file is removed only after a clean stop. */
   end({ isClean }: { readonly isClean: boolean }): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     if (isClean) rmSync(this.#path, { force: true });
   }
 
-  /** Returns false if the time ran out. */
+  /** Returns false if the time limit was reached. */
   async #verify(logger: Logger): Promise<boolean> {
     const endMs = readFileSync(this.#path, "utf8") === UNVERIFIED ? Infinity : performance.now() + VERIFY_MS;
     const lines = new OpeningLines(logger);

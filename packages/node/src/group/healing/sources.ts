@@ -1,19 +1,19 @@
 import type { ServerId } from "raft-ts";
 
-/** A member that has not begun its stream after this time may be down, or too old to understand the question. */
+/** A member that has not started streaming within this time may be down, or too old to understand the request. */
 const ANSWER_MS = 2_000;
-/** The next member is asked no sooner than this after the one before, so that refusals do not chase each other. */
+/** The shortest time between requests, so that repeated refusals do not cause a busy loop. */
 const PAUSE_MS = 200;
 
 export interface SourcesOptions {
-  /** The other members with data, in an order that stays the same. */
+  /** Returns the other members with data, in a stable order. */
   readonly members: () => readonly ServerId[];
   readonly leader: () => ServerId | null;
-  /** How long a stream that has begun may be silent. */
+  /** The idle timeout for a stream that has started. */
   readonly idleMs: number;
 }
 
-/** Chooses the member that is asked for a snapshot: the leader first, which is furthest on, and then each in turn (R26). */
+/** Chooses the member to ask for a snapshot: first the leader, which is furthest ahead, then the others (R26). */
 export class Sources {
   readonly #options: SourcesOptions;
   readonly #tried = new Set<ServerId>();
@@ -25,7 +25,7 @@ export class Sources {
     this.#options = options;
   }
 
-  /** Returns the member that is to be asked now; null while the one before still has time. */
+  /** Returns the member to ask now, or null while the previous one has not timed out. */
   next(nowMs: number): ServerId | null {
     if (nowMs - this.#askedMs < PAUSE_MS) return null;
     if (this.#current !== null && nowMs < this.#givenUpAtMs) return null;
@@ -40,17 +40,17 @@ export class Sources {
     return this.#current;
   }
 
-  /** The stream of `from` goes on. */
+  /** Extends the timeout, because data has arrived from `from`. */
   heard(from: ServerId, nowMs: number): void {
     if (from === this.#current) this.#givenUpAtMs = nowMs + this.#options.idleMs;
   }
 
-  /** `from` has refused, or its connection has dropped. */
+  /** Gives up on `from`, which has refused or disconnected. */
   lost(from: ServerId): void {
     if (from === this.#current) this.#current = null;
   }
 
-  /** The next choice begins with the leader again. */
+  /** Starts over with the leader. */
   reset(): void {
     this.#tried.clear();
     this.#current = null;

@@ -1,22 +1,22 @@
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
-/** A learner keeps up if, at so many looks in a row, it had everything of the look before. */
+/** A learner keeps up if, in this many consecutive checks, it had all entries that existed at the previous check. */
 const LOOKS = 5;
-/** A learner that lacked little at so many looks in a row will get no quicker: it is far away, or its disk is slow. */
+/** A learner that stays slightly behind for this many checks also qualifies. Its link or its disk is just slow. */
 const LOOKS_NEAR = 50;
 
 interface Looked {
   readonly lastIndex: number;
-  /** Looks in a row at which it had everything of the one before. */
+  /** The number of consecutive checks in which the learner had reached the previous check's last index. */
   readonly kept: number;
-  /** Looks in a row at which it lacked little. */
+  /** The number of consecutive checks in which the learner was at most `lagMax` entries behind. */
   readonly near: number;
 }
 
 /**
- * Tells which learners keep up with the leader. One that lacks few entries may still be slow to acknowledge them, as a node is
- * just after its start, and as a voter it would delay commits (R22).
+ * Determines which learners keep up with the leader. A small lag is not enough, because a node that has just started
+ * may still be slow to acknowledge entries, and as a voter it would delay commits (R22).
  */
 export class LearnerProgress {
   readonly #looks = new Map<ServerId, Looked>();

@@ -3,22 +3,22 @@ import type { LeaseSettings, RaftStatus } from "raft-ts";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 
-/** Leader leases as an operator wants them; null: none. */
+/** An operator's request to configure leader leases. A null `lease` disables them. */
 export interface LeasesWish {
   readonly kind: "leases";
   readonly lease: LeaseSettings | null;
 }
 
-/** The format of the log from which on members give the core a clock, and so keep the promises that leases rest on. */
+/** The first log format whose members all keep the timed promises that leader leases depend on. */
 const LEASES_FORMAT = 3;
 
-/** What is known of the log's format: the one in force, and the newest that every member understands. Null: nobody can say now. */
+/** The current log format, and the newest that every member supports. Each is null while it is unknown. */
 export interface KnownFormats {
   readonly inForce: number | null;
   readonly ofAll: number | null;
 }
 
-/** Why leases cannot be switched on now. A member that goes back to an older version would forget what it promised (R8). */
+/** Returns why leases cannot be enabled yet, or null. The format rules out a downgrade that forgets promises (R8). */
 export function leasesRefusal({ inForce, ofAll }: KnownFormats): RequestRefusal | null {
   if (inForce !== null && inForce >= LEASES_FORMAT) return null;
   if (ofAll !== null && ofAll < LEASES_FORMAT) {
@@ -34,7 +34,7 @@ export function isSameLease(a: LeaseSettings | null, b: LeaseSettings | null): b
   return a?.electionTimeoutMicros === b?.electionTimeoutMicros && a?.marginPercent === b?.marginPercent;
 }
 
-/** As this server knows them; nobody but the leader has a lease. */
+/** Returns the lease settings and the remaining lease time, which is 0 except on the leader. */
 export function leasesOf(status: RaftStatus, nowMicros: number): LeaderLeases {
   const lease = status.configuration.lease ?? null;
   const { leaseEndMicros } = status;

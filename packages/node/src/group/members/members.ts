@@ -24,14 +24,14 @@ import type { Binding } from "./plan.js";
 import { membersOf, viewOf } from "./view.js";
 import type { MembersView, Places } from "./view.js";
 
-/** How often it is looked whether a node that was added can be taken in, or a learner be given its vote. */
+/** The interval at which the leader checks whether a new node can become a learner, or a learner a voter. */
 const LOOK_MS = 100;
 
-/** The requester of a change of members or of leader. It is told the outcome once. */
+/** Receives the outcome of a membership change or leadership transfer, exactly once. */
 export interface MembersRequester {
-  /** Monotonic milliseconds after which nobody waits any more. */
+  /** The deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
-  /** Reports success, with the present leader and members. */
+  /** Reports success, with the current leader and members. */
   done(leader: LeaderHint | null, members: readonly MemberInfo[]): void;
   refused(refusal: RequestRefusal): void;
 }
@@ -41,11 +41,11 @@ export interface MembersOptions {
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly leader: () => LeaderHint | null;
   readonly places: Places;
-  /** The format in force, at a leader that knows it for sure; else null. */
+  /** Returns the current log format on a leader that is certain of it, otherwise null. */
   readonly logFormat: () => number | null;
-  /** The newest format that every member understands, as far as all can be reached; else null. */
+  /** Returns the newest log format that every member supports, or null if some member is unreachable. */
   readonly formatOfAll: () => number | null;
-  /** Another configuration is in force, or the one in force has become committed (R21). */
+  /** Called when a new configuration takes effect, and again when it is committed (R21). */
   readonly onConfiguration: (configuration: Configuration, index: LogIndex, isCommitted: boolean) => void;
 }
 
@@ -53,29 +53,28 @@ type Wish = MembersChange | Binding | LeasesWish | { readonly kind: "transfer"; 
 
 interface Asked {
   readonly wish: Wish;
-  /** Null when the leader does it of its own. */
+  /** Null if the leader started the change by itself. */
   readonly requester: MembersRequester | null;
-  /** Nobody took over from this leader, which is to be removed: it removes itself. */
+  /** Whether the leader must remove itself, because no other member took over from it. */
   alone: boolean;
 }
 
-/** A request that the core has not answered yet. There is one at a time (R21). */
+/** The request that the Raft core is working on. There is at most one at a time (R21). */
 interface UnderWay extends Asked {
   readonly doing: "change" | "transfer";
-  /** Of the configuration entry, once it stands in the log. */
+  /** The position of the configuration entry, once it has been appended. */
   entry: { readonly index: LogIndex; readonly term: Term } | null;
 }
 
 /**
- * The members of a group and its leader, as operators change them: one change after the other, and each is told once it is
- * committed. A leader also takes in the nodes that were added, as soon as they are met, and gives learners the vote that they
- * were promised, as soon as they are nearly caught up (R22).
+ * Carries out membership changes and leadership transfers one at a time, and answers a change once it is committed. The
+ * leader also makes a newly added node a learner when it connects, and promotes it when it has caught up (R22).
  */
 export class Members {
   readonly #options: MembersOptions;
   #queue: Asked[] = [];
   #underWay: UnderWay | null = null;
-  /** These requesters get the list of members once the configuration is committed. */
+  /** These requesters get the member list once the configuration is committed. */
   readonly #listers: MembersRequester[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #learners = new LearnerProgress();
@@ -89,29 +88,29 @@ export class Members {
     this.#ask({ wish: change, requester, alone: false });
   }
 
-  /** Leadership goes to that member, or to whoever is best placed (§3.10, R20). */
+  /** Transfers leadership to the named member, or to the most suitable one if `to` is null (§3.10, R20). */
   transfer(to: string | null, requester: MembersRequester): void {
     this.#ask({ wish: { kind: "transfer", to }, requester, alone: false });
   }
 
-  /** Leader leases are used with these figures from now on, or not at all (R19): they stand in the log as the members do. */
+  /** Sets or disables leader leases (R19). The settings are part of the configuration in the log. */
   setLeases(lease: LeaseSettings | null, requester: MembersRequester): void {
     this.#ask({ wish: { kind: "leases", lease }, requester, alone: false });
   }
 
-  /** As this server knows them. */
+  /** Returns the members as this server knows them, including uncommitted changes. */
   list(): readonly MemberInfo[] {
     const { raft } = this.#options;
     return membersOf(this.#view(), raft.status().leader);
   }
 
-  /** As a leader has them once they are committed: a change that is only in its log may yet be truncated (R21). */
+  /** Lists the members once the leader's configuration is committed, since until then it may be truncated (R21). */
   listCommitted(requester: MembersRequester): void {
     this.#listers.push(requester);
     this.#tellListers();
   }
 
-  /** The core did not do what it was asked for. Returns false when that was not asked for here. */
+  /** Handles a command that the core refused. Returns false if the command did not come from this class. */
   refused({ command, reason }: Refusal): boolean {
     const asked = this.#underWay;
     if (asked === null) return false;
@@ -121,16 +120,16 @@ export class Members {
     return true;
   }
 
-  /** A configuration entry stands in the log. */
+  /** Called when a configuration entry has been appended to the log. */
   appended(index: LogIndex, term: Term): void {
     const asked = this.#underWay;
     if (asked?.doing === "change") asked.entry ??= { index, term };
   }
 
-  /** To be called behind everything that the core was told or did. */
+  /** Must be called at the end of every turn of the group's loop. */
   observe(): void {
     const { onConfiguration, raft } = this.#options;
-    // Before the next change begins.
+    // Lists are answered first, because `#settle` may start the next change.
     this.#tellListers();
     this.#settle();
     const { configuration, configurationIndex } = raft;
@@ -148,7 +147,7 @@ export class Members {
     this.#next();
   }
 
-  /** This server stops. */
+  /** Fails all requests when the server stops. */
   abandon(): void {
     const queue = this.#queue;
     const asked = this.#underWay;
@@ -159,7 +158,7 @@ export class Members {
     asked?.requester?.refused(asked.entry === null ? STOPPING : OUTCOME_UNKNOWN);
   }
 
-  /** Whether the configuration in force is. */
+  /** Whether the current configuration is committed. */
   get #isCommitted(): boolean {
     const { raft } = this.#options;
     return raft.configurationIndex <= raft.commitIndex;
@@ -192,7 +191,7 @@ export class Members {
     while (this.#underWay === null) {
       const [asked] = this.#queue;
       if (asked === undefined) return;
-      // Judged by a configuration that is truncated later, a change that is asked for again would be told as done, and be lost (C8).
+      // A retried change would look complete in an uncommitted configuration, which may still be truncated (C8).
       if (asked.wish.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
       this.#queue.shift();
       this.#begin(asked);
@@ -260,7 +259,7 @@ export class Members {
       const why = entry.witness ? "is a witness" : "has no vote";
       asked.requester?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
     } else if (!view.isAlive(entry.id)) {
-      // To try it would refuse all writes for an election timeout (R20).
+      // A transfer that cannot succeed would block all writes for an election timeout (R20).
       asked.requester?.refused({
         code: "TRANSFER_FAILED",
         message: `${name} cannot lead: it does not answer`,
@@ -275,13 +274,13 @@ export class Members {
     this.#options.step({ kind: "transferLeadership", to });
   }
 
-  /** Whether what is under way has come to its end. */
+  /** Answers the request in progress if it has finished. */
   #settle(): void {
     const { leader, raft } = this.#options;
     const asked = this.#underWay;
     if (asked === null) return;
     if (asked.doing === "transfer") {
-      // Until somebody leads, nobody can say who took over.
+      // The reply names the new leader, so it waits until one is known.
       if (raft.isLeader || leader() === null) return;
       this.#underWay = null;
       if (asked.wish.kind === "transfer") this.#done(asked);
@@ -290,7 +289,8 @@ export class Members {
       const standing = raft.termAt(asked.entry.index);
       this.#underWay = null;
       if (standing === asked.entry.term) this.#done(asked);
-      // Another leader's entry shows that the change never happened, but a snapshot in its place shows nothing (C1).
+      // Another leader's entry proves that the change failed. If a snapshot covers the index, the outcome is unknown
+      // (C1).
       else asked.requester?.refused(standing === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#underWay = null;
@@ -308,7 +308,7 @@ export class Members {
     switch (reason) {
       case "changeInFlight":
       case "termNotCommitted":
-        // In a moment, from `tick`.
+        // The next `tick` retries the request.
         this.#queue.unshift(asked);
         break;
       case "notCaughtUp":
@@ -360,18 +360,18 @@ export class Members {
     const asked = this.#underWay;
     if (asked === null || !isLate(asked)) return;
     this.#underWay = null;
-    // The core may have appended a change whose entry is not known here until the next turn.
+    // The outcome of a change is unknown even without `entry`, which is only set in the turn after the append.
     asked.requester?.refused(
       asked.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );
   }
 
-  /** What the leader does without being asked. What is not possible now is looked at again later. */
+  /** Queues the next automatic binding or promotion. One that is not possible yet is retried at a later check. */
   #ownWish(): void {
     const view = this.#view();
     this.#learners.look(view);
     for (const { id, name, willVote } of view.directory.members) {
-      // Asked for each time: a binding may be truncated (R21).
+      // This is checked every time, because an earlier binding may have been truncated (R21).
       const answered = id === null ? this.#options.places.answered(name) : null;
       const binding: Wish | null = answered === null ? null : { kind: "bind", name, ...answered };
       const isReady = id !== null && willVote && this.#learners.keepsUp(id);

@@ -6,23 +6,23 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { roleOf } from "./view.js";
 import type { MembersView } from "./view.js";
 
-/** Removed servers that are remembered, to be told that they are: who was removed before them is told that it is unknown. */
+/** The number of removed server ids that are remembered. A server removed earlier is rejected as unknown instead. */
 const REMOVED_MAX = 256;
 
-/** A node that was added is met: from now on its name stands for this server (R25). */
+/** Binds an added member's name to the id of the server that answered at its address (R25). */
 export interface Binding {
   readonly kind: "bind";
   readonly name: string;
   readonly id: ServerId;
-  /** Where it answered. */
+  /** The peer address at which the server answered. */
   readonly peer: string;
   readonly client: string;
 }
 
 /**
- * What is to be done for a change.
- * - `done`: it is so already.
- * - `handOver`: it would remove this leader, which another member takes over from first.
+ * The action that a membership request needs.
+ * - `done`: the request is already satisfied.
+ * - `handOver`: the request removes this leader, so leadership must be transferred first.
  */
 export type Plan =
   | { readonly kind: "change"; readonly change: MembershipChange }
@@ -71,9 +71,9 @@ function add({ learnerOnly, name, peer, witness }: Add, entry: MemberEntry | nul
 }
 
 function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: MembersView): Plan {
-  // A server that was removed does not come back under a name that is free again (R25).
+  // A removed server cannot return, even under a name that is free again (R25).
   if (entry === null || entry.id !== null || view.directory.removed.includes(id)) return DONE;
-  // Nor does one that was met where the name was before.
+  // The server answered at an address that the member no longer has.
   if (entry.peer !== peer) return DONE;
   if (!view.understands(id))
     return refused(
@@ -102,7 +102,7 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
 
 function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
   if (entry.peer === peer) return DONE;
-  // Of members that have swapped their addresses one must be first: until the next update two stand at one address.
+  // Two members that swapped addresses are updated one at a time, so they briefly share an address.
   const runsThere = entry.id !== null && view.runsAt(entry.id) === peer;
   const taken = runsThere ? null : takenBy(peer, view);
   if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);
@@ -131,7 +131,7 @@ function remove({ force, name, serverId }: Remove, entry: MemberEntry | null, vi
   });
 }
 
-/** The removal of this leader, when nobody takes over from it first: it leads until that is committed (§4.2.2). */
+/** Returns the change by which a leader removes itself. It keeps leading until the change is committed (§4.2.2). */
 export function removalOf(id: ServerId, { directory }: MembersView): MembershipChange {
   const members = directory.members.filter((member) => member.id !== id);
   const removed = [...directory.removed, id].slice(-REMOVED_MAX);
@@ -139,8 +139,8 @@ export function removalOf(id: ServerId, { directory }: MembersView): MembershipC
 }
 
 /**
- * What is wrong with these voters: too few of them are alive to commit anything, which `force` overrides; or there would be a
- * majority that has no data, which nothing overrides (R24).
+ * Returns why this set of voters is unsafe, or null. `force` overrides the check that a majority is alive, but not the
+ * check that fewer than half are witnesses (R24).
  */
 function riskOf(
   voters: readonly ServerId[],

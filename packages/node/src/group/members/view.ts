@@ -8,25 +8,25 @@ import type {
   ServerId,
 } from "raft-ts";
 
-/** A node that answered where a member is said to be. */
+/** A server that answered at a member's address. */
 export interface Answered {
   readonly id: ServerId;
-  /** Where that was. */
+  /** The address that was dialled. */
   readonly peer: string;
   readonly client: string;
 }
 
-/** Where members are found. */
+/** The members' addresses and versions, as learned from handshakes. */
 export interface Places {
-  /** Those with which the cluster was formed, for configurations without a directory. */
+  /** Returns the founding members, for configurations that have no directory. */
   entries(): readonly MemberEntry[];
-  /** Where a member's clients connect, as it said last. */
+  /** Returns the client address that a member last advertised. */
   member(id: string): { readonly client: string | null } | null;
-  /** Who answered at the address of the member of that name, now or before; null when nobody did. */
+  /** Returns the server that last answered at the named member's address, or null. */
   answered(name: string): Answered | null;
-  /** Where a server says that it runs; null when nothing speaks against the configuration. */
+  /** Returns the address that a server advertises, or null if there is no sign that it has moved. */
   runsAt(id: string): string | null;
-  /** The newest format of the log that a server understands, as it said when it was met last; it need not be a member yet. */
+  /** Returns the newest log format that a server supported in its last handshake. It need not be a member yet. */
   logFormatOf(id: string): number | null;
 }
 
@@ -36,13 +36,13 @@ export interface MembersView {
   readonly leads: boolean;
   readonly configuration: Configuration;
   readonly directory: MemberDirectory;
-  /** Entries that a learner may lack to be given a vote (R22). */
+  /** The most entries that a learner may be behind and still be promoted (R22). */
   readonly lagMax: number;
   readonly lastIndex: number;
   readonly progressOf: (id: ServerId) => ProgressStatus | null;
-  /** Whether it was heard within an election timeout. */
+  /** Whether the server has responded within the last election timeout. */
   isAlive(id: ServerId): boolean;
-  /** Whether it is known to understand the format of the log that is in force. */
+  /** Whether the server is known to support the current log format. */
   understands(id: ServerId): boolean;
   lagOf(id: ServerId): number;
   /** See `Places.runsAt`. */
@@ -71,7 +71,7 @@ export function viewOf(
   };
 }
 
-/** The directory in force, with what members have said of themselves since. */
+/** Returns the configuration's directory, updated with the client addresses that members have advertised since. */
 function directoryOf({ directory }: Configuration, places: Places): MemberDirectory {
   const { members, removed } = directory ?? { members: places.entries(), removed: [] };
   return {
@@ -83,7 +83,7 @@ function directoryOf({ directory }: Configuration, places: Places): MemberDirect
   };
 }
 
-/** As clients are told. */
+/** Returns the member list in the form that clients receive. */
 export function membersOf(view: MembersView, leader: string | null): readonly MemberInfo[] {
   return view.directory.members.map(({ client, id, name, peer, willVote, witness }) => ({
     name,

@@ -3,66 +3,66 @@ import { LogCompactedError, LogRangeError, logIndex } from "raft-ts";
 import type { Frame, GroupId, IndexRange, LogIndex, LogWriter, Term } from "raft-ts";
 import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 
-/** Bytes of entries that are applied as one batch, some 20 ms for small ones (C5); a single larger one is applied alone. */
+/** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
 /**
- * Where nobody waits for what is applied, so many entries are applied at one time, or what came within so long: small batches cost half as much again,
- * since each finds the state machine's code and data in no cache.
+ * When no client is waiting, entries are collected until there are this many or `TOGETHER_MS` has passed. Small batches
+ * cost about 50% more per entry, because the CPU caches are cold for each.
  */
 const TOGETHER_ENTRIES = 128;
 const TOGETHER_MS = 25;
-/** Small entries can have large answers: a batch ends with the answer that brings them to this (C7). */
+/** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 export interface ApplierOptions {
   readonly group: GroupId;
   readonly log: LogWriter;
-  /** The one that is live; another one once a snapshot was installed. */
+  /** Returns the current state machine, which changes when a snapshot is installed. */
   readonly machine: () => StateMachine;
-  /** What was applied before the start: the checkpoint's D. */
+  /** The index of the checkpoint at which the store was opened. */
   readonly appliedIndex: LogIndex;
-  /** Whether somebody may look at the state soon: clients of the leader, readers, watches. */
+  /** Whether the state is needed soon, because this server is the leader or has pending writes, readers or watches. */
   readonly isAwaited: () => boolean;
-  /** One entry was applied; `result` is null for entries that are no commands. In log order. */
+  /** Called for each applied entry, in log order. `result` is null if the entry is not a command. */
   readonly onResult: (index: LogIndex, term: Term, result: CommandResult | null) => void;
-  /** Everything up to `index` is applied, by a batch of so many entries and bytes. After its results. */
+  /** Called after the results of each batch, with its last index, its number of entries and its size. */
   readonly onApplied: (index: LogIndex, entries: number, bytes: number) => void;
-  /** How long a batch took. */
+  /** Reports the duration of a batch. */
   readonly onTook: (tookMs: number) => void;
-  /** An entry that cannot be applied ends the node; it is never skipped (F4). */
+  /** An entry that cannot be applied is a fatal error. It is never skipped (F4). */
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Takes what is committed. */
+/** Consumes committed entries. */
 export interface Applies {
   readonly appliedIndex: LogIndex;
   /**
-   * The log holds committed entries up to here. The core's own commit index can be a turn ahead, and until that turn the log
-   * still holds the entries that the core has replaced.
+   * The index up to which the log's entries are committed. The core's commit index can be one turn ahead of this, and
+   * until that turn the log may still hold entries that the core has replaced.
    */
   readonly commitIndex: LogIndex;
-  /** Contiguous to the ranges before, or to what `resume` names. */
+  /** Adds newly committed entries. The range must follow the previous one, or the index given to `resume`. */
   add(range: IndexRange): void;
-  /** Somebody is about to read: what was added is applied now. */
+  /** Applies the collected entries now, because a client is about to read. */
   hurry(): void;
   /**
-   * A snapshot takes the place of what was being applied (R23): resolves when nothing is any more. To be called before the
-   * log gets the snapshot's base, under which entries that are waited for vanish.
+   * Pauses applying so that a snapshot can be installed (R23), and resolves when the current batch has finished. Call
+   * this before the snapshot's base is written to the log, which removes the entries below it.
    */
   suspend(): Promise<void>;
-  /** Everything up to `index` is applied, by the snapshot; what was added behind it goes on from there. */
+  /** Continues after a snapshot that covers the log up to `index`. */
   resume(index: LogIndex): void;
-  /** Finishes the batch under way and takes no other. */
+  /** Finishes the current batch and starts no more. */
   stop(): Promise<void>;
 }
 
-/** Feeds committed entries to the state machine, in order, a whole commit advance at a time, one batch after the other. */
+/** Feeds committed entries to the state machine in log order, one batch at a time. */
 export class Applier implements Applies {
   readonly #options: ApplierOptions;
   #appliedIndex: LogIndex;
   #commitIndex: LogIndex;
   #running = false;
-  /** Snapshots that are being installed. */
+  /** The number of snapshot installations in progress. */
   #suspended = 0;
   #stopped = false;
   #idle: (() => void)[] = [];
@@ -138,7 +138,7 @@ export class Applier implements Applies {
         const committed = this.#commitIndex;
         await this.#applyNext();
         if (this.#appliedIndex >= this.#commitIndex || this.#held) return;
-        // Far behind, not just behind what was committed meanwhile.
+        // Yield to the event loop only if there is a backlog, not for entries committed during the batch.
         if (this.#appliedIndex < committed) await nextTurn();
       }
     } finally {
@@ -159,7 +159,7 @@ export class Applier implements Applies {
       this.#options.onTook(performance.now() - startMs);
       this.#applied(frames.slice(at, at + results.length), results);
       at += results.length;
-      // The answers leave this process before there are more.
+      // The replies are sent before more results are produced.
       if (at < frames.length) await nextTurn();
     }
   }
@@ -175,7 +175,7 @@ export class Applier implements Applies {
     onApplied(this.#appliedIndex, frames.length, bytes);
   }
 
-  /** Null when a snapshot has replaced the log under it. */
+  /** Returns the next entries, or null if a snapshot replaced them during the read. */
   async #read(): Promise<Frame[] | null> {
     const { group, log } = this.#options;
     const range = { from: logIndex(this.#appliedIndex + 1), to: logIndex(this.#commitIndex + 1) };

@@ -2,19 +2,20 @@ import { isUtf8 } from "node:buffer";
 import type { KeysPart } from "@raftkv/store";
 
 /**
- * How much the replicas compare at one time: about a minute's reading by default. Meanwhile none of them collects the history that came since, so a large store
- * is compared part by part, each as of an entry of its own. Another version may have other limits: only members of one are compared.
+ * The size of one hash check, about a minute of reading by default. History cannot be garbage-collected during a check,
+ * so a large store is compared in parts, each at its own log index. The limits may change between versions, since only
+ * members of the same version are compared.
  */
 export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
 
-/** Where the first part begins. With it comes what a replica holds beside the keys. */
+/** The start of the first part. That part also covers the replica's state other than keys. */
 export const FIRST_KEY = new Uint8Array(0);
 
 const SHOWN_BYTES = 64;
 
 /**
- * Which keys were compared, for people, behind the index; empty where it is all there is. `next` is the first key behind the part, as this replica has it; null: there is
- * none.
+ * Describes the compared key range for a message, or returns "" if the check covered everything. `next` is this
+ * replica's first key after the part, or null if there is none.
  */
 export function whereOf(start: Uint8Array, next: Uint8Array | null): string {
   if (start.length === 0) return next === null ? "" : `, in the keys up to ${shown(next)} or beside all keys`;

@@ -12,22 +12,22 @@ export interface CheckpointerOptions {
   readonly policy: CheckpointPolicy;
   readonly logger: Logger;
   readonly onTook: (tookMs: number) => void;
-  /** Makes everything applied and durable in the log so far durable in the store as well; returns D (S2). */
+  /** Makes the applied state durable in the store, and returns the checkpoint's index (S2). */
   readonly checkpoint: () => Promise<LogIndex>;
-  /** What D has made needless may go (S4). */
+  /** Called after each checkpoint, to delete the log entries that it covers (S4). */
   readonly afterwards: (checkpoint: LogIndex) => Promise<void>;
-  /** Whether the disk has more room than must stay free, see `SpaceForEntries`. */
+  /** Whether the disk has space to spare. See `SpaceForEntries`. */
   readonly hasSpare: () => boolean;
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * A checkpoint begins when this much of a bound is reached, or up to all of it, each time another part. All members apply the same
- * entries: with the same bounds each would make its checkpoints in the same moment as all others, and nobody would be quick then.
+ * A checkpoint starts at a random fraction of each limit, between this value and 1. All members apply the same entries,
+ * so with fixed limits they would all checkpoint, and slow down, at the same moment.
  */
 const PART_MIN = 0.75;
 
-/** Decides when a checkpoint is due: by bytes, by entries, by time, whichever comes first. One at a time. */
+/** Takes a checkpoint when the limit on bytes, entries or time is reached. Only one runs at a time. */
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
   #bytes = 0;
@@ -36,14 +36,14 @@ export class Checkpointer {
   #running: Promise<LogIndex | null> | null = null;
   #asked: Promise<LogIndex | null> | null = null;
   #lastIndex: LogIndex | null = null;
-  /** Of the bounds, for the next one. */
+  /** The fraction of the limits at which the next checkpoint starts. */
   #part = partOfBounds();
 
   constructor(options: CheckpointerOptions) {
     this.#options = options;
   }
 
-  /** D of the last one that was made since the start; null when none was. */
+  /** The index of the latest checkpoint since the node started, or null if there has been none. */
   get lastIndex(): LogIndex | null {
     return this.#lastIndex;
   }
@@ -57,7 +57,7 @@ export class Checkpointer {
     if (isDue) void this.#start();
   }
 
-  /** Where room is short one comes due without entries too: none may be taken, and others may need less of the log than when the last one was made (W12). */
+  /** A full disk accepts no entries, so it is checkpointed even without any, in case the log can now shrink (W12). */
   tick(nowMs: number): void {
     const { hasSpare, policy } = this.#options;
     if (nowMs - this.#lastMs < this.#part * policy.checkpointIntervalMs) return;
@@ -65,8 +65,8 @@ export class Checkpointer {
   }
 
   /**
-   * Makes one now, of all that is applied when it begins; who asks meanwhile shares the next. Resolves with D, or null when it
-   * failed, which ends the node.
+   * Takes a checkpoint of everything applied so far. Calls made during a checkpoint share the next one. Resolves with
+   * its index, or with null after a failure, which is fatal.
    */
   now(): Promise<LogIndex | null> {
     if (this.#running === null) return this.#start();
@@ -77,7 +77,7 @@ export class Checkpointer {
     return this.#asked;
   }
 
-  /** Waits for the one under way, and starts no other. */
+  /** Waits for the checkpoint in progress, if any. */
   async idle(): Promise<void> {
     await this.#running;
   }

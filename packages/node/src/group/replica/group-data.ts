@@ -2,7 +2,7 @@ import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import type { HashChecks } from "./hash-checks.js";
 import type { Replica } from "./replica.js";
 
-/** What a member with data has beside its log. */
+/** The parts of a group that a data member has and a witness does not. */
 export class GroupData {
   readonly replica: Replica;
   readonly snapshots: GroupSnapshots;
@@ -18,7 +18,7 @@ export class GroupData {
     this.hashChecks = parts.hashChecks;
   }
 
-  /** In force, as far as it is applied here; 0 while the store is damaged. */
+  /** The log format according to the applied entries, or 0 while the store is damaged. */
   get logFormat(): number {
     return this.replica.damage === null ? this.replica.machine.settings.logFormat : 0;
   }
@@ -28,7 +28,7 @@ export class GroupData {
     this.hashChecks.tick(nowMs);
   }
 
-  /** What was taken in and is not whole goes; nothing is compared any more. */
+  /** Stops the hash checks and discards a partly received snapshot. */
   async stop(): Promise<void> {
     this.hashChecks.stop();
     await this.snapshots.stop();

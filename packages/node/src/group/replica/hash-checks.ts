@@ -11,82 +11,83 @@ import type { Logger } from "../../log-lines/logger.js";
 import { FIRST_KEY, whereOf } from "./checked-part.js";
 import { Reports, dataMembers, dataVoters } from "./hash-reports.js";
 
-/** How often members whose hash is not known yet are asked for it: they may still be reading, or the message was lost. */
+/** The interval for requesting missing hashes. A member may still be hashing, or its message may have been lost. */
 const ASK_AGAIN_MS = 2_000;
-/** What one that differs says of itself, so often and so far apart, before it falls silent. */
+/** A diverged replica sends its hash this many times, at this interval, before it goes silent. */
 const FAREWELLS = 6;
 const FAREWELL_MS = 500;
-/** Pauses are gathered to this much: timers know milliseconds. */
+/** Shorter pauses are accumulated, because timers have millisecond resolution. */
 const PAUSE_MS_MIN = 2;
 
 export interface HashChecksOptions {
   readonly group: GroupId;
   readonly self: ServerId;
-  /** Of this program: only members of the same one compare what they hold. */
+  /** The raftkv version. Only members with the same version compare hashes. */
   readonly version: string;
-  /** The one that is live; null while a snapshot takes its place. */
+  /** Returns the current store, or null while a snapshot is replacing it. */
   readonly store: () => Store | null;
   readonly configuration: () => Configuration;
   readonly nameOf: (server: ServerId) => string;
-  /** How long after one round of checks the leader begins the next; 0: never. */
+  /** The time between rounds of checks. 0 disables them. */
   readonly intervalMs: number;
-  /** How much is compared at one time; the same at all members. */
+  /** The size of one check. It must be the same on all members. */
   readonly partLimits: Omit<KeysPart, "start">;
-  /** The share of one core that reading may take. */
+  /** The percentage of one CPU that hashing may use. */
   readonly percent: number;
   readonly send: (peer: ServerId, frame: PackedFrame) => void;
   readonly logger: Logger;
-  /** This replica is wrong: it must not serve, and not vote, any more. */
+  /** Called when this replica differs from the majority. It must stop serving and voting. */
   readonly onDiffers: (error: ReplicaDiffersError) => void;
-  /** What is on the disk cannot be read. */
+  /** Called when the store cannot be read. */
   readonly onFailed: (error: unknown) => void;
 }
 
-/** What status and metrics tell. */
+/** The state reported in the node's status and metrics. */
 export interface HashChecksState {
-  /** The last index at which this replica was found equal to a majority; 0 for none. */
+  /** The last index at which this replica matched a majority, or 0. */
   readonly comparedIndex: number;
-  /** How often that was. */
+  /** The number of checks in which it matched. */
   readonly compared: number;
-  /** Members that differ, or of which nobody can say who does; by name. */
+  /** The names of the members that differ from the majority. */
   readonly differing: readonly string[];
   readonly alarm: string | null;
 }
 
-/** What this replica reads for a check, or has read. */
+/** This replica's part in one check. */
 interface OwnCheck {
   readonly index: LogIndex;
-  /** Null while it reads. */
+  /** Null while the hash is being computed. */
   hash: string | null;
-  /** Where the next part of the keys begins; null: nowhere, or it is not known yet. */
+  /** The first key of the next part, or null if this is the last part or hashing has not finished. */
   next: Uint8Array | null;
-  /** See `whereOf`. */
+  /** The key range as text. See `whereOf`. */
   where: string;
-  /** All members have told the same. */
+  /** Whether all members have reported the same hash. */
   isAgreed: boolean;
 }
 
 /**
- * Compares the replicas in the background (promise 4). The leader puts an entry into the log; each replica hashes, slowly, what it holds as of
- * that entry, and tells the others. What a majority of the voters with data has is right. Who differs from it stops for good.
+ * Compares the replicas in the background. The leader appends a check entry, and each replica slowly hashes its state
+ * as of that entry and sends the hash to the others. A replica that differs from the majority of the data voters stops
+ * permanently.
  *
- * An entry is about a part of the keys, which begins where the part before ended: so what must not be collected for it is little, however much there is.
- * A round of them covers all. Older members know entries about everything alone.
+ * Each entry covers one part of the key space, so little history has to be retained for it, and a round of entries
+ * covers all keys. With an older log format, one entry covers everything.
  */
 export class HashChecks {
   readonly #options: HashChecksOptions;
   readonly #reports = new Reports();
-  /** Members that were found wrong. */
+  /** The members that were found to differ from the majority. */
   readonly #differing = new Set<ServerId>();
-  /** The last check; null: there was none, or it came to nothing. */
+  /** The latest check, or null if there has been none or it was abandoned. */
   #own: OwnCheck | null = null;
-  /** All members were equal in every part of this round before the last check. */
+  /** Whether all members matched in every earlier part of the current round. */
   #isWhole = false;
   #lastMs = performance.now();
   #askedMs = 0;
   #comparedIndex = logIndex(0);
   #compared = 0;
-  /** Replicas that differ, where no majority says which is right. */
+  /** A mismatch between replicas for which no hash has a majority. */
   #tie: { readonly told: string; readonly hashes: ReadonlyMap<ServerId, string> } | null = null;
   #stopped = false;
 
@@ -104,7 +105,7 @@ export class HashChecks {
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // Where one of them was removed, or is known to be the wrong one by now, no other comparison may tell.
+    // Removed and known-bad members are ignored here, since there may be no later check to clear the alarm.
     const left = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
@@ -119,8 +120,9 @@ export class HashChecks {
   }
 
   /**
-   * Where the keys begin that a leader is to have compared now; null: nowhere. A round goes on as soon as all have told the same of a part: a slow
-   * reading is not overtaken, and who differs has time to hear of it. Who is away holds each part up for the interval.
+   * Returns the first key of the check that the leader should propose now, or null. The next part starts as soon as all
+   * members agree on the last one, so a slow member is not overtaken and a diverged one has time to find out. While a
+   * member is down, each part waits for the full interval.
    */
   due(nowMs: number): Uint8Array | null {
     const { intervalMs } = this.#options;
@@ -132,7 +134,7 @@ export class HashChecks {
     return own?.next ?? FIRST_KEY;
   }
 
-  /** The entry of a check is being applied: of this moment on, and no other, is what is hashed. */
+  /** Starts hashing the state as of the check entry, which is being applied right now. */
   begin(point: HashPoint): void {
     this.#lastMs = performance.now();
     if (this.#stopped) return;
@@ -155,7 +157,7 @@ export class HashChecks {
 
   received(from: ServerId, message: StateHashMessage): void {
     const { asks, hash, index, version } = message;
-    // While members are upgraded, equal replicas may have different hashes.
+    // Different versions may compute different hashes for equal replicas.
     if (version !== this.#options.version) return;
     if (this.#stopped || !this.#reports.add(index, from, hash)) return;
     const own = this.#reports.at(index).get(this.#options.self);
@@ -177,7 +179,7 @@ export class HashChecks {
     this.#stopped = true;
   }
 
-  /** Tells the others what this replica holds, several times: it may be that no connection is up yet. */
+  /** Sends this replica's hash to the others several times, because the connections may not be up yet. */
   async farewell(): Promise<void> {
     const { hash = null, index = logIndex(0) } = this.#own ?? {};
     if (hash === null) return;
@@ -194,10 +196,10 @@ export class HashChecks {
 
   async #read(point: HashPoint, own: OwnCheck): Promise<void> {
     const start = point.start ?? FIRST_KEY;
-    // Once in a round. Taken at once, slice by slice: what is applied meanwhile is not in it.
+    // The state other than keys is hashed once per round. It is captured now, so later entries do not affect it.
     const state = start.length === 0 ? hashedState(point) : Promise.resolve("");
     const part = point.start === null ? EVERY_KEY : { ...this.#options.partLimits, start };
-    // Not in the middle of the batch that the entry is in.
+    // Wait until the batch that contains the check entry has been applied.
     await Promise.resolve();
     const contents = this.#options.store()?.hashSlowly(point.revision, part, this.#pace());
     const [stateHash, hashed] = await Promise.all([state, contents]);
@@ -210,7 +212,7 @@ export class HashChecks {
     own.hash = hashWhole(point, hash, stateHash);
     own.next = next;
     own.where = whereOf(start, next);
-    // The next one comes so long behind the end of this: meanwhile no history is collected that it could have to read.
+    // The interval starts when hashing ends, since garbage collection is held back while a check runs.
     this.#lastMs = performance.now();
     this.#reports.add(own.index, this.#options.self, own.hash);
     this.#askedMs = performance.now();
@@ -230,7 +232,7 @@ export class HashChecks {
     };
   }
 
-  /** The store was closed or exchanged, or had no such revision any more: the next check will do. All else is damage. */
+  /** If the store was closed or the revision compacted, the check is skipped. Any other error means damage. */
   #unreadable(own: { readonly index: LogIndex }, error: unknown): void {
     if (this.#own === own) this.#own = null;
     if (this.#stopped) return;
@@ -255,7 +257,7 @@ export class HashChecks {
     if (found === undefined) return;
     const verdict = this.#reports.verdict(index, dataVoters(configuration()));
     const latest = index === this.#own?.index ? this.#own : null;
-    // What is late of an older check says who is wrong, but of those that cannot tell the newer one knows more.
+    // A late report for an older check can identify a wrong replica, but a tie only counts in the latest check.
     if (verdict.kind === "open" || (verdict.kind === "tie" && latest === null)) return;
     const where = latest?.where ?? "";
     if (verdict.kind === "tie") {
@@ -299,7 +301,7 @@ export class HashChecks {
     }
   }
 
-  /** That some keys are equal says nothing of others: only a whole round ends the alarm. */
+  /** One matching part says nothing about the others, so only a complete matching round clears the alarm. */
   #conclude(latest: OwnCheck, right: string): void {
     const known = this.#reports.at(latest.index);
     latest.isAgreed = this.#others().every((server) => known.get(server) === right);

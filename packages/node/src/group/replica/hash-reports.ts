@@ -1,32 +1,31 @@
 import type { Configuration, LogIndex, ServerId } from "raft-ts";
 
-/** Checks whose reports are kept: members that read slowly report late. */
+/** The number of checks whose reports are kept, since slow members report late. */
 const KEPT = 4;
 
-/** What the hashes that are known of one check say. */
+/** The conclusion from the hashes reported for one check. */
 export type HashVerdict =
-  /** More are needed. */
+  /** More reports are needed. */
   | { readonly kind: "open" }
-  /** What a majority has. */
+  /** A majority has reported this hash. */
   | { readonly kind: "right"; readonly hash: string }
-  /** They differ, and none is a majority's, at least not yet. */
+  /** The hashes differ, and none has a majority so far. */
   | { readonly kind: "tie" };
 
 export function dataMembers({ learners, outgoing, voters, witnesses }: Configuration): ServerId[] {
   return [...new Set([...voters, ...outgoing, ...learners])].filter((server) => !witnesses.includes(server));
 }
 
-/** Who decides what is right. A learner is judged, and does not judge. */
+/** Returns the members whose hashes count towards a majority. Learners are checked but do not count. */
 export function dataVoters({ outgoing, voters, witnesses }: Configuration): ServerId[] {
   return [...new Set([...voters, ...outgoing])].filter((server) => !witnesses.includes(server));
 }
 
-/** What each member said that it holds, for the last few checks. */
+/** The hashes that each member reported for the last few checks. */
 export class Reports {
-  /** By ascending index. */
   readonly #byIndex = new Map<LogIndex, Map<ServerId, string>>();
 
-  /** False: it is older than those that are kept. */
+  /** Returns false if the check is older than all those that are kept. */
   add(index: LogIndex, server: ServerId, hash: string): boolean {
     let reports = this.#byIndex.get(index);
     if (reports === undefined) {

@@ -4,15 +4,15 @@ import type { Logger } from "../../log-lines/logger.js";
 import type { LogProposal } from "../writes/log-proposal.js";
 
 export interface LogCompactionPolicy {
-  /** What stays below a checkpoint for followers that are a little behind: at most so many entries … */
+  /** The most entries kept below a checkpoint for followers that are slightly behind. */
   readonly logKeepEntries: number;
-  /** … and at most so many bytes of log. */
+  /** The most bytes kept for the same purpose. */
   readonly logKeepBytes: number;
-  /** What stays for members that are there and lack it: at most so many bytes of log. */
+  /** The most bytes kept for active members that still need them. */
   readonly logKeepActiveBytes: number;
-  /** What stays for members that are sent a snapshot, or catch up from one: at most so many bytes of log, or those, if more. */
+  /** The most bytes kept for members catching up from a snapshot, unless `logKeepActiveBytes` is larger. */
   readonly logKeepSnapshotBytes: number;
-  /** So many files of compacted segments stay to be recycled, while the disk has room to spare (W13). */
+  /** The number of compacted segment files kept for reuse while the disk has space to spare (W13). */
   readonly walSpareSegments: number;
 }
 
@@ -25,19 +25,18 @@ export interface LogCompactionOptions {
   /** See `SpaceForEntries`. */
   readonly hasSpare: () => boolean;
   readonly logger: Logger;
-  /** What the snapshot covers that a member is being sent; null: none is under way. */
+  /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
   readonly coveredFor: (peer: ServerId) => LogIndex | null;
-  /** The log begins behind `index` now. */
+  /** Called when the log has been compacted up to and including `index`. */
   readonly onCompacted: (index: LogIndex) => void;
 }
 
 /**
- * Shortens the group's log once the store has a checkpoint, and never past that (W5, S4). A tail stays for slow followers. Longer
- * than that stays what a member needs that is there: that is being sent entries. Longest what one needs that is being sent a
- * snapshot, until it has what came behind that: cut in between, it would need another one, which takes as long, and so on. But
- * it is no reason to refuse writes: with little room on the disk it goes (W12). Whoever is away longer gets a snapshot when it comes back.
+ * Compacts the log after a checkpoint, and never beyond it (W5, S4). A short tail is kept for slow followers, and a
+ * longer one for active members that need it. The longest is kept for a member that is receiving a snapshot, which
+ * could otherwise need one snapshot after another. That tail is given up when disk space is low (W12).
  *
- * A witness has none to send, so its log stays as long as a member with data lacks it, as the leader tells it (R24).
+ * A witness cannot send snapshots, so it keeps its log until the leader reports that all data members have it (R24).
  */
 export class LogCompaction {
   readonly #options: LogCompactionOptions;
@@ -46,7 +45,7 @@ export class LogCompaction {
     this.#options = options;
   }
 
-  /** `checkpoint` is the index up to which the store is durable. One call at a time. */
+  /** `checkpoint` is the index up to which the store is durable. Calls must not overlap. */
   async after(checkpoint: LogIndex): Promise<void> {
     const { group, hasSpare, log, logger, onCompacted, policy, raft } = this.#options;
     const index = this.#limit(checkpoint);
@@ -66,12 +65,12 @@ export class LogCompaction {
     );
   }
 
-  /** What a snapshot left below the log's base, or a crash, goes with the next compaction. A full disk takes no entries, so that one may never come (W12). */
+  /** Deletes segments that a snapshot or crash left below the base. On a full disk no later compaction would (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;
     const base = raft.baseAt(raft.status().base.index);
-    // The core may know of a snapshot that the log has not been told of yet.
+    // The core may know of a snapshot that has not been written to the log yet.
     const isKnown = log.stats().groups.some((one) => one.group === group && one.baseIndex === base?.index);
     if (base !== null && isKnown) await log.compact(group, base);
   }
@@ -88,11 +87,11 @@ export class LogCompaction {
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
     );
-    // A checkpoint can lie in the middle of a range that is being applied, of which the core hears at its end.
+    // A checkpoint can be ahead of the core's applied index, which only advances at the end of a batch.
     return logIndex(Math.min(checkpoint, appliedIndex, tail, ...forMembers));
   }
 
-  /** Once for each: the log begins behind what is needed from then on. */
+  /** Warns if compacting to `index` forces another snapshot on a member. This happens at most once per snapshot. */
   #warnOfVainSnapshots(index: LogIndex): void {
     const { logger, raft } = this.#options;
     const { base, progress } = raft.status();
@@ -106,7 +105,7 @@ export class LogCompaction {
     }
   }
 
-  /** The last index that a member, as the leader knows it, will not ask the log for; Infinity: it gets a snapshot anyway. */
+  /** Returns the index after which a member needs the log, or Infinity if no entries have to be kept for it. */
   #neededBy({ id, matchIndex, recentlyActive, state }: ProgressStatus): number {
     const covered = this.#options.coveredFor(id);
     if (covered !== null) return covered;
@@ -115,7 +114,7 @@ export class LogCompaction {
     return matchIndex;
   }
 
-  /** The last index that is not in the longest tail of the log with at most so many bytes. */
+  /** Returns the last index before the longest log tail that fits in `bytes` bytes. */
   #behindTail(bytes: number): number {
     const { group, log } = this.#options;
     return log.tailStart(group, bytes) - 1;

@@ -5,12 +5,12 @@ import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { configurationOf } from "../writes/entry-bodies.js";
 
 /**
- * What a group's core goes on with after a restart: what the log holds, which must fit the store's checkpoint (S3, S4). It is apart
- * from the opening of store and group since it needs neither: a witness, which has no store, recovers in the same way (R24).
+ * Builds the Raft core's restart state from the log, and checks it against the store's checkpoint (S3, S4). It does not
+ * need the store itself, so a witness recovers in the same way (R24).
  *
- * A new group begins with its configuration as the base under an empty log, behind the snapshot that it was restored from, if it was:
- * later members get that as they get any (R23).
- * @throws {DataDirectoryError} DAMAGED: the log does not hold what it must hold.
+ * A new group gets an empty log whose base holds the initial configuration. In a restored cluster the base is at the
+ * snapshot's index, so members that join later receive the restored data as an ordinary snapshot (R23).
+ * @throws {DataDirectoryError} DAMAGED if the log does not match the store or node.json.
  */
 export async function recover(
   id: GroupId,
@@ -63,17 +63,18 @@ export async function recover(
 }
 
 /**
- * Under another id than it has in its own log this server would wait for a leader for ever, or be refused by the others as one that was wiped.
+ * Checks that node.json and the log agree on this server's id. With a different id, the server would wait for a leader
+ * forever, or the other members would reject it as wiped.
  */
 function demandOwnLog(
   group: GroupId,
   { membersIndex, name, serverId: own }: NodeRecord,
   { configuration, index }: { readonly configuration: Configuration; readonly index: number },
 ): void {
-  // Who joins gets the log from its beginning, when it was no member, and another server may have had its name.
+  // A joining node replays configurations from before it joined, in which another server may have had its name.
   if (index < membersIndex) return;
   const { directory = null, voters } = configuration;
-  // Those that formed the cluster are all voters, and have no names there yet; who joins begins with nobody.
+  // The founding configuration has only voters and no names. A joining node starts with an empty one.
   const known = directory?.members.find((member) => member.name === name)?.id ?? null;
   const isOther = directory === null ? voters.length > 0 && !voters.includes(serverId(own)) : known !== null;
   if (!isOther || known === own) return;
@@ -84,14 +85,14 @@ function demandOwnLog(
   );
 }
 
-/** Everything that has been appended, whatever its index, is behind what is appended now. */
+/** Resolves when everything appended to the log so far is durable. */
 export function durable(log: LogWriter): Promise<void> {
   return new Promise((resolve, reject) => {
     log.durability.wait(log.stats().nextSeq - 1, (error) => (error === null ? resolve() : reject(error)));
   });
 }
 
-/** Of a group whose log is empty: who joins knows nothing of it, until its log says so (R21). */
+/** Returns the configuration for an empty log. A joining node's is empty until it receives the leader's log (R21). */
 function initialConfiguration(record: NodeRecord): Configuration {
   const nobody = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
   if (record.start === "join") return nobody;

@@ -5,27 +5,27 @@ import type { LogBegin, SnapshotReader, StoreCorruptError, StoreOptions, WhenDur
 import { invariant, logIndex } from "raft-ts";
 import type { LogIndex } from "raft-ts";
 
-/** What is known of a store that is not opened because it is damaged. */
+/** The known facts about a store that was left closed because it is damaged. */
 export interface UnopenedStore {
   readonly damage: StoreCorruptError;
-  /** 0 if its checkpoint cannot be read. */
+  /** 0 if the checkpoint cannot be read. */
   readonly generation: number;
   readonly appliedIndex: number;
 }
 
-/** The data of one group on this node: the store that is live and its state machine, and what takes their place (S10). */
+/** A group's store and state machine on this node. Installing a snapshot replaces both (S10). */
 export class Replica {
   readonly directory: string;
   readonly storeOptions: Partial<StoreOptions>;
-  /** Null while the store that was damaged at the start is not replaced. */
+  /** Null if the store was damaged at startup and has not been replaced yet. */
   #live: { readonly store: Store; readonly machine: StateMachine } | null = null;
   #unopened: UnopenedStore | null = null;
   #damage: StoreCorruptError | null = null;
-  /** While the store is being exchanged. */
+  /** Set while the store is being replaced. */
   #exchanging: Promise<void> | null = null;
-  /** See `StateMachine.onHashCheck`; of whichever is live. */
+  /** Forwards `StateMachine.onHashCheck` from the current state machine. */
   onHashCheck: (point: HashPoint) => void = () => undefined;
-  /** See `StoreOptions.onDamage`; of whichever is live. */
+  /** Forwards `StoreOptions.onDamage` from the current store. */
   onDamage: (damage: StoreCorruptError) => void = () => undefined;
 
   readonly #logFormat: number;
@@ -37,11 +37,11 @@ export class Replica {
   }
 
   /**
-   * Opens the store at its last checkpoint (S3), or at the snapshot that the log says was being installed. A new store gets
-   * its first catalog.
-   * @param logBase what the group's log begins behind; null when there is none yet.
-   * @param logFormat the newest format of the log that is understood.
-   * @throws {NewerFormatError} a newer version wrote what it holds.
+   * Opens the store at its last checkpoint (S3), or finishes installing the snapshot that the log's base refers to. A
+   * new store gets its initial catalog.
+   * @param logBase the position after which the group's log starts, or null if there is no log yet.
+   * @param logFormat the newest log format that this node supports.
+   * @throws {NewerFormatError} if a newer version wrote the store.
    */
   static async open(
     directory: string,
@@ -62,7 +62,7 @@ export class Replica {
     }
   }
 
-  /** A replica that has no store until `exchange` gives it one (S12). */
+  /** Creates a replica that has no store until `exchange` installs one (S12). */
   static unopened(
     directory: string,
     storeOptions: Partial<StoreOptions>,
@@ -75,28 +75,28 @@ export class Replica {
     return replica;
   }
 
-  /** The store that serves; null for the moment of an exchange, and while it is damaged. */
+  /** The current store, or null while it is damaged or being replaced. */
   get store(): Store | null {
     return this.#exchanging === null && this.#damage === null ? (this.#live?.store ?? null) : null;
   }
 
-  /** Not to be asked for while there is `damage`. */
+  /** Must not be used while `damage` is set. */
   get machine(): StateMachine {
     invariant(this.#live !== null, "a store that was not opened has no state machine (S12)");
     return this.#live.machine;
   }
 
-  /** The users as last applied, also while the store is damaged or exchanged; null if it was never opened. */
+  /** The users as last applied, even while the store is damaged or being replaced. Null if it was never opened. */
   get users(): StateMachine["users"] | null {
     return this.#live?.machine.users ?? null;
   }
 
-  /** What is wrong with the store; null while nothing is known to be. */
+  /** The damage found in the store, or null. */
   get damage(): StoreCorruptError | null {
     return this.#damage;
   }
 
-  /** The number in the name of the store's directory; 0 if it is not known. */
+  /** The number in the name of the store's directory, or 0 if it is unknown. */
   get generation(): number {
     return this.#live?.store.checkpointed?.generation ?? this.#unopened?.generation ?? 0;
   }
@@ -115,15 +115,15 @@ export class Replica {
     return this.#whole().openSnapshot();
   }
 
-  /** Stops the store for damage that somebody else has found in it. */
+  /** Fails the store because of damage that was detected outside it. */
   damaged(damage: StoreCorruptError): void {
     this.#damage ??= damage;
     this.#live?.store.fail(damage);
   }
 
   /**
-   * Closes the store and opens the one that was received beside it. Nothing is applied meanwhile. It cannot be given up once it
-   * was begun: a failure is the end of this server, and the next start completes it.
+   * Closes the store and opens the received snapshot in its place. Nothing may be applied meanwhile. The exchange
+   * cannot be rolled back, so a failure is fatal and the next start completes it.
    */
   async exchange(): Promise<void> {
     this.#exchanging = this.#exchange();
@@ -159,7 +159,7 @@ export class Replica {
     this.#live = { store, machine };
   }
 
-  /** With `checkpoint` it makes one first, unless the store has failed or is damaged. */
+  /** Closes the store. With `checkpoint` it takes a checkpoint first, unless the store has failed or is damaged. */
   async close(options: { readonly checkpoint: WhenDurable | null }): Promise<void> {
     await this.#exchanging?.catch(() => undefined);
     await this.#live?.store.close(options);

@@ -5,15 +5,15 @@ import type { Applies } from "./applier.js";
 export interface SnapshotTasksOptions {
   readonly log: LogWriter;
   readonly applier: Applies;
-  /** Null at a witness, whose snapshot is the base alone (R24). */
+  /** Null on a witness, whose snapshots consist only of the log's base (R24). */
   readonly snapshots: GroupSnapshots | null;
   readonly isStopped: () => boolean;
-  /** Everything up to `index` is there, and can be read. */
+  /** Called when a snapshot up to `index` has been installed and can be read. */
   readonly onInstalled: (index: LogIndex) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Carries out what the core says about snapshots, in step with the log and with what is being applied (R23). */
+/** Carries out the Raft core's snapshot tasks, in coordination with the log and the applier (R23). */
 export class SnapshotTasks {
   readonly #options: SnapshotTasksOptions;
 
@@ -22,8 +22,8 @@ export class SnapshotTasks {
   }
 
   /**
-   * To be called before the log gets the write of the same Ready, which may take away what is being applied. What is
-   * returned is called behind it, with the log's number of that write.
+   * Call this before the same Ready's write goes to the log, because that write may remove entries that are being
+   * applied. Call the returned function after the write, with its log sequence number.
    */
   prepare(tasks: readonly SnapshotTask[]): (logSeq: number) => void {
     const { applier, onFailed, snapshots } = this.#options;
@@ -43,7 +43,7 @@ export class SnapshotTasks {
     logSeq: number,
   ): Promise<void> {
     const { applier, isStopped, log, onInstalled, snapshots } = this.#options;
-    // The intent is in the log first (S10).
+    // The snapshot's base must be durable in the log before the store is replaced (S10).
     const mayBegin = async (): Promise<boolean> => {
       await Promise.all([
         suspended,

@@ -2,7 +2,7 @@ import { logIndex } from "raft-ts";
 import type { IndexRange, LogIndex } from "raft-ts";
 import type { ApplierOptions, Applies } from "./applier.js";
 
-/** Where a witness has a state machine's place: it has none, so what is committed counts as applied (R24). */
+/** A witness has no state machine, so its entries count as applied as soon as they are committed (R24). */
 export class WitnessApplier implements Applies {
   readonly #onApplied: ApplierOptions["onApplied"];
   #appliedIndex: LogIndex;

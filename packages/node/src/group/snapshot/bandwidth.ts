@@ -1,17 +1,17 @@
-/** What was not used of this much time may be sent in one go: timers are late by milliseconds. */
+/** Unused bandwidth from this much time may be sent in a burst, which makes up for late timers. */
 const BURST_MS = 50;
 
-/** Paces what leaves to so many bytes a second, over all who share it. */
+/** A rate limiter in bytes per second, shared by several senders. */
 export class Bandwidth {
   readonly #bytesPerMs: number;
-  /** When everything that was taken so far will have been sent at that pace. */
+  /** The time at which all bytes reserved so far will have been sent. */
   #takenUntilMs = 0;
 
   constructor(bytesPerSecond: number) {
     this.#bytesPerMs = bytesPerSecond / 1_000;
   }
 
-  /** Takes `bytes`; they may leave after so many milliseconds. */
+  /** Reserves `bytes`, and returns the milliseconds to wait before sending them. */
   take(bytes: number, nowMs: number): number {
     const fromMs = Math.max(this.#takenUntilMs, nowMs - BURST_MS);
     this.#takenUntilMs = fromMs + bytes / this.#bytesPerMs;

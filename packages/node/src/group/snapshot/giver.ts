@@ -5,12 +5,12 @@ import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
 /**
- * The term in all messages about a snapshot that a member has asked for itself. Nobody leads in it, so members of older versions
- * pass these messages by.
+ * The term used in messages about a snapshot that a member requested for healing. No leader has term 0, so older
+ * versions ignore these messages.
  */
 export const ASKED = term(0);
 
-/** Whether the member that was asked says that it has no snapshot to give. */
+/** Whether the message says that the member has no snapshot to offer. */
 export function isRefusal({ kind, transfer }: SnapshotMessage): boolean {
   return kind === "done" && transfer === 0;
 }
@@ -18,14 +18,11 @@ export function isRefusal({ kind, transfer }: SnapshotMessage): boolean {
 export interface SnapshotGiverOptions extends Omit<SnapshotSenderOptions, "announce" | "reported"> {
   readonly self: ServerId;
   readonly logBase: () => LogBase;
-  /** How far the store has come; null while it is damaged or being exchanged. */
+  /** Returns the store's applied index, or null while it is damaged or being replaced. */
   readonly appliedIndex: () => LogIndex | null;
 }
 
-/**
- * Gives snapshots to members whose store is damaged. A store holds only what is committed, so any member may do that, whoever
- * leads (R26).
- */
+/** Sends snapshots to members with a damaged store. Any member can, since stores hold only committed data (R26). */
 export class SnapshotGiver {
   readonly sender: SnapshotSender;
   readonly #options: SnapshotGiverOptions;
@@ -34,7 +31,7 @@ export class SnapshotGiver {
     this.#options = options;
     this.sender = new SnapshotSender({
       ...options,
-      // The member that wants the snapshot repeats its question itself.
+      // No announcement is needed, because the requesting member retries by itself.
       announce: () => undefined,
       reported: (peer, ok) => {
         if (!ok) this.#refuse(peer);
@@ -54,7 +51,7 @@ export class SnapshotGiver {
     const applied = appliedIndex();
     if (applied === null) return false;
     if (transfer !== 0) return covered !== null;
-    // The first question names the least index that is of use.
+    // In the first request, `next` is the lowest snapshot index that the member can use.
     const base = { ...logBase(), index: logIndex(next) };
     if (applied < base.index) return false;
     if (covered === null || covered < base.index)

@@ -32,16 +32,16 @@ export interface GroupSnapshotsOptions {
   readonly self: ServerId;
   readonly raft: Raft<LogProposal>;
   readonly replica: Replica;
-  /** Slows down the receiving of a snapshot while processors are short. */
+  /** Slows down receiving a snapshot while the CPUs are contended. */
   readonly cpuThrottle: CpuThrottle;
   readonly bytesPerSecond: number;
   readonly idleMs: number;
-  /** Snapshots that are saved at one time. */
+  /** The most snapshots that clients may download at the same time. */
   readonly savesMax: number;
   /** See `SnapshotReceiverOptions`. */
   readonly hasRoom: (bytes: number) => boolean;
   readonly sendBytes: (peer: ServerId, frame: PackedFrame) => void;
-  /** Says once more what the core has said before. */
+  /** Resends one of the core's snapshot announcements. */
   readonly announce: (message: InstallSnapshot) => void;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly logger: Logger;
@@ -55,15 +55,15 @@ export interface SnapshotCounts {
   readonly receivedBytes: number;
 }
 
-/** The snapshots of a member with data: both ends of the transfer, and the exchange of the store (R23, S10). */
+/** Sends, receives and installs the snapshots of a data member (R23, S10). */
 export class GroupSnapshots {
   readonly #options: GroupSnapshotsOptions;
-  /** Shared by all that leaves this node of its store. */
+  /** Shared by all outgoing snapshots. */
   readonly #bandwidth: Bandwidth;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #giver: SnapshotGiver;
-  /** The core has asked for a leader's snapshot, which is neither installed nor discarded yet. */
+  /** Whether the core has asked for a leader's snapshot that has not been installed or discarded yet. */
   #isAnnounced = false;
   #saving = 0;
 
@@ -113,7 +113,7 @@ export class GroupSnapshots {
     return { sent, sentBytes, received, receivedBytes };
   }
 
-  /** Whether a leader's snapshot is on its way that the log cannot do without, or is about to be installed. */
+  /** Whether a snapshot from the leader is needed to continue the log, or is about to be installed. */
   get awaitsLeader(): boolean {
     if (!this.#isAnnounced) return false;
     const { commitIndex, incomingSnapshot } = this.#options.raft.status();
@@ -129,7 +129,7 @@ export class GroupSnapshots {
     return this.#receiver.isTakingIn;
   }
 
-  /** Asks a member for a snapshot of `index` or later, in place of whatever was being received (R26). */
+  /** Requests a snapshot at `index` or later from a member, and discards any that was being received (R26). */
   ask(from: ServerId, index: LogIndex, nowMs: number): void {
     const base = { ...this.#options.raft.status().base, index };
     this.#isAnnounced = false;
@@ -137,7 +137,7 @@ export class GroupSnapshots {
     this.#receiver.begin({ kind: "receive", from, term: ASKED, base }, nowMs);
   }
 
-  /** Nobody is sent anything more of this store (S12). */
+  /** Stops all outgoing snapshots, because the store is damaged (S12). */
   storeDamaged(): void {
     this.#sender.stop();
     this.#giver.sender.stop();
@@ -148,7 +148,7 @@ export class GroupSnapshots {
     return this.#sender.coveredFor(peer);
   }
 
-  /** What the core sends: its announcements are answered by the others with a question for the data. */
+  /** Notes the snapshot announcements among the core's outgoing messages. Followers respond by fetching the data. */
   announced(messages: readonly Message[]): void {
     this.#sender.announced(messages, performance.now());
   }
@@ -167,10 +167,10 @@ export class GroupSnapshots {
   }
 
   /**
-   * Exchanges the live store for the one that was received. To be called as soon as the core says so, in step with the
-   * other tasks: what they do to the received data comes behind this. `mayBegin` resolves with the base durable in the log
-   * and nothing being applied, so that whatever a crash leaves from there on, the next start completes; false gives it
-   * up. Returns whether it took place.
+   * Replaces the store with the received snapshot, and returns whether it did. Call this as soon as the core issues the
+   * task, so that later tasks cannot discard the received data first.
+   * @param mayBegin resolves once the base is durable in the log and nothing is being applied. From then on, a restart
+   * completes the installation after a crash. It resolves to false to cancel.
    */
   install(base: LogBase, mayBegin: () => Promise<boolean>): Promise<boolean> {
     const { logger, raft, replica } = this.#options;
@@ -178,7 +178,7 @@ export class GroupSnapshots {
       if (!(await mayBegin())) return false;
       const startMs = performance.now();
       await replica.exchange();
-      // The streams of the store that was closed cannot go on.
+      // Outgoing streams were reading the store that has just been closed.
       this.#giver.sender.stop();
       this.#isAnnounced = raft.status().incomingSnapshot !== null;
       invariant(
@@ -201,9 +201,10 @@ export class GroupSnapshots {
   }
 
   /**
-   * Answers with a snapshot of all that is applied, to be kept. False, and nothing is answered, when as many as may be are on their way: each
-   * keeps the small state in memory and old versions on the disk (C7). @throws {StoreError} before anything was answered.
-   * @param isAllowed is asked once the snapshot is open. After false nothing is sent, and the refusal is the caller's to tell.
+   * Sends a backup snapshot of the applied state to a client. Returns false without sending if too many are in
+   * progress, since each holds state in memory and old versions on disk (C7).
+   * @param isAllowed is called once the snapshot is open. On false nothing is sent, and the caller reports the error.
+   * @throws {StoreError} if the snapshot cannot be opened.
    */
   async save(
     about: SnapshotAbout,
@@ -232,7 +233,7 @@ export class GroupSnapshots {
     return true;
   }
 
-  /** This server does not lead: nobody is sent anything. */
+  /** Stops sending snapshots to followers, because this server is no longer the leader. */
   notLeading(): void {
     this.#sender.stop();
   }

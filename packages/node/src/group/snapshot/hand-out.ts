@@ -2,12 +2,12 @@ import { encodeAbout } from "@raftkv/store";
 import { clearTimeout, delay as pause, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { SaveOptions } from "./save.js";
 
-/** Takes a piece of a snapshot file, and resolves when it can take the next. */
+/** Consumes one piece of a snapshot file, and resolves when it is ready for the next. */
 export type TakePiece = (bytes: Uint8Array) => Promise<void>;
 
 /**
- * Hands the file that `raftkv snapshot save` keeps to a function, piece by piece.
- * @throws what `take` or the store throws, and an error when a piece is not taken within `idleMs`.
+ * Passes a snapshot to `take` piece by piece, in the file format of `raftkv snapshot save`.
+ * @throws if `take` or the store throws, or a piece is not consumed within `idleMs`.
  */
 export async function handOut(
   { about, bandwidth, idleMs, reader }: SaveOptions,

@@ -7,25 +7,25 @@ import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { ASKED } from "./giver.js";
 
-/** A leader that is silent for so long is asked again: chunks, or the question, may be lost. */
+/** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
-/** The throttle opens a little each time that a snapshot has taken so much longer. */
+/** The CPU throttle opens a little each time a transfer has run this much longer. */
 const HURRY_MS = 15_000;
-/** Without room for all of it, it is tried again after this: each time fills what room there is. */
+/** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
-/** More than any sender has out at one time: what comes beyond is dropped, and asked for again. */
+/** This exceeds any sender's window. Further chunks are dropped and fetched again later. */
 const QUEUED_CHUNKS_MAX = 64;
 
 export interface SnapshotReceiverOptions {
   readonly directory: string;
   readonly storeOptions: Partial<StoreOptions>;
-  /** Whether chunks of this leader and term are to be taken in (R23). */
+  /** Whether chunks from this leader and term should be accepted (R23). */
   readonly expects: (from: ServerId, term: Term) => boolean;
-  /** Whether there is room on the disk for so many bytes more (W12), which are taken then. Asked for each chunk. */
+  /** Reserves disk space for a chunk, and returns whether there is enough (W12). */
   readonly hasRoom: (bytes: number) => boolean;
   readonly cpuThrottle: CpuThrottle;
   readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
-  /** A snapshot is whole, verified and durable beside the live store. */
+  /** Called when a snapshot is complete, verified and durable next to the current store. */
   readonly onReceived: (received: ReceivedSnapshot) => void;
   readonly logger: Logger;
 }
@@ -38,34 +38,34 @@ export interface ReceivedSnapshot {
 
 type Wanted = Extract<SnapshotTask, { kind: "receive" }>;
 
-/** One stream that is being taken in. */
+/** A snapshot stream that is being received. */
 interface Incoming {
   readonly wanted: Wanted;
   readonly transfer: number;
   readonly base: LogBase;
-  /** Null until LevelDB was created. */
+  /** Null until the new LevelDB has been created. */
   writer: SnapshotWriter | null;
   queued: number;
-  /** Steps that are queued or running. */
+  /** The number of steps that are queued or running. */
   unfinished: number;
   hurriedMs: number;
 }
 
 /**
- * The follower's end: fetches what the core was told of, chunk by chunk, into a new generation beside the live store. All
- * that touches the disk runs one after the other, installations included.
+ * The follower's side of a transfer. It fetches the announced snapshot chunk by chunk into a new store generation next
+ * to the current one. All disk operations, including installations, run one at a time.
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #wanted: Wanted | null = null;
   #incoming: Incoming | null = null;
-  /** Whose data is whole, until it is installed or discarded. */
+  /** The complete snapshot, until it is installed or discarded. */
   #whole: Incoming | null = null;
-  /** An installation is under way, or was given up: the log may name its snapshot, which the next start installs then (S10). */
+  /** Set during an installation and after a cancelled one. The files must stay, as the log may refer to them (S10). */
   #isLeft = false;
   #work: Promise<void> = Promise.resolve();
   #fetchedMs = 0;
-  /** Nothing is fetched before. */
+  /** No fetch is sent before this time. */
   #againMs = 0;
   #received = 0;
   #receivedBytes = 0;
@@ -74,7 +74,7 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
-  /** Snapshots that were installed. */
+  /** The number of snapshots installed. */
   get received(): number {
     return this.#received;
   }
@@ -83,30 +83,30 @@ export class SnapshotReceiver {
     return this.#receivedBytes;
   }
 
-  /** What the snapshot covers that this node asked for, while it is whole and waits to be installed. */
+  /** The base of a complete snapshot that this node requested for healing and has not installed yet, or null. */
   get given(): LogBase | null {
     return this.#whole?.wanted.term === ASKED ? this.#whole.base : null;
   }
 
-  /** Whether chunks wait for the disk, or are being written. */
+  /** Whether chunks are queued for the disk or being written. */
   get isTakingIn(): boolean {
     return (this.#incoming?.unfinished ?? 0) > 0;
   }
 
-  /** A snapshot is wanted: what was taken in of another one is void. */
+  /** Starts fetching a snapshot, and drops the partial data of any other. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
     if (this.given !== null) this.#whole = null;
     const incoming = this.#incoming;
     const { from, term, base } = wanted;
-    // A stream that reaches far enough goes on.
+    // A stream from the same sender continues if its index is high enough.
     if (incoming?.wanted.from === from && incoming.wanted.term === term && incoming.base.index >= base.index)
       return;
     this.#drop();
     this.#fetch(wanted, nowMs);
   }
 
-  /** Nothing that is under way is wanted. */
+  /** Discards the snapshot that is being received or waiting to be installed. */
   discard(): void {
     this.#wanted = null;
     this.#drop();
@@ -127,15 +127,15 @@ export class SnapshotReceiver {
   tick(nowMs: number): void {
     const wanted = this.#wanted;
     if (wanted === null || !this.#options.expects(wanted.from, wanted.term)) return;
-    // What waits for the disk comes first.
+    // Queued chunks are written before more are fetched.
     if ((this.#incoming?.queued ?? 0) > 0 || nowMs - this.#fetchedMs < FETCH_AGAIN_MS) return;
     this.#fetch(wanted, nowMs);
   }
 
   /**
-   * Runs `install` once nothing else touches the disk, and tells the leader when the snapshot is live; false: it was given up.
-   * What comes later, a stream of another snapshot that would discard this one among it, waits until it is done: the log
-   * may name this snapshot already, and nothing else can take its place then (S10).
+   * Runs `install` after the queued disk operations, and notifies the sender on success. Returns false if it was
+   * cancelled. Later operations, such as receiving another snapshot, wait for it, because the log may already refer to
+   * this snapshot (S10).
    */
   install(install: () => Promise<boolean>): Promise<boolean> {
     this.#wanted = null;
@@ -153,7 +153,7 @@ export class SnapshotReceiver {
     });
   }
 
-  /** Throws away what is not whole, and waits for what is under way. */
+  /** Discards a partial snapshot, and waits for the queued disk operations. */
   async stop(): Promise<void> {
     this.#wanted = null;
     this.#drop();
@@ -198,15 +198,15 @@ export class SnapshotReceiver {
     this.#fetchedMs = nowMs;
     this.#take(incoming, async () => {
       const { writer } = incoming;
-      // Behind one that was lost.
+      // An earlier chunk was lost.
       if (writer === null || message.number > writer.next) return;
       if (message.number < writer.next) {
-        // It came before. The leader is to know that what it sends arrives, however slowly.
+        // A duplicate is acknowledged too, so that the sender knows that the link works, however slowly.
         this.#acknowledge(incoming, writer);
         return;
       }
       if (!this.#options.hasRoom(message.bytes.length)) {
-        // What was taken in goes, and with it the room that others on this disk need (W12).
+        // Throwing discards the partial snapshot, which frees its space for other users of the disk (W12).
         this.#againMs = nowMs + ROOM_AGAIN_MS;
         throw new Error("the disk has no room for the whole snapshot");
       }
@@ -241,7 +241,7 @@ export class SnapshotReceiver {
     this.#options.onReceived({ from: wanted.from, term: wanted.term, base });
   }
 
-  /** Queues a step of `incoming`, which does nothing once that was dropped; a step that fails drops it. */
+  /** Queues a step for `incoming`. The step is skipped if the stream was dropped, and drops the stream if it fails. */
   #take(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;
     incoming.unfinished += 1;
@@ -251,7 +251,7 @@ export class SnapshotReceiver {
       try {
         await step();
       } catch (error) {
-        // Nothing is lost: the live store is as it was, and the snapshot is asked for again from the start.
+        // The current store is untouched, and the snapshot is fetched again from the start.
         this.#options.logger.warn(
           { error: (error as Error).message },
           `a snapshot was thrown away: ${(error as Error).message}`,

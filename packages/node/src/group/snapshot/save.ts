@@ -7,18 +7,18 @@ import type { SnapshotAbout, SnapshotReader } from "@raftkv/store";
 import { clearInterval, delay as pause, performance, setInterval } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
-/** How often a receiver is looked at before it has taken nothing for too long. */
+/** The number of progress checks per idle timeout. */
 const LOOKS = 4;
 
 export interface SaveOptions {
   readonly about: SnapshotAbout;
   readonly reader: SnapshotReader;
   readonly bandwidth: Bandwidth;
-  /** How long a receiver may take nothing before it is cut: LevelDB keeps disk space for it. */
+  /** The idle timeout for the client. It is needed because an open snapshot keeps LevelDB from freeing disk space. */
   readonly idleMs: number;
 }
 
-/** Streams a snapshot as the file that `raftkv snapshot save` keeps: what is cut off lacks the last chunk, which tells. */
+/** Streams a snapshot in the file format of `raftkv snapshot save`. A missing last chunk reveals a truncated file. */
 export async function sendSaved(options: SaveOptions, response: ServerResponse): Promise<void> {
   const { about, bandwidth, idleMs, reader } = options;
   response.writeHead(200, { "content-type": "application/octet-stream" });
@@ -37,7 +37,7 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
       if (!receiver.isGone && !response.write(bytes)) await receiver.drained();
     }
   } catch (error) {
-    // The status is sent already: what is missing at the end says that it failed.
+    // The HTTP status has already been sent, so the client detects the failure from the truncated body.
     response.destroy(error as Error);
   } finally {
     receiver.close();
@@ -46,8 +46,9 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
 }
 
 /**
- * Who the snapshot goes to, for as long as it takes something. Of several requests on one connection only the response whose turn it is hears
- * of the connection's end, so the others look at the connection itself: they would keep the snapshot, and with it old versions on the disk, for good (C7).
+ * Tracks whether the client is still reading. With pipelined requests, only the active response is notified when the
+ * connection closes, so this class watches the socket too. A queued response would otherwise keep its snapshot, and the
+ * old versions on disk, forever (C7).
  */
 class Receiver {
   readonly #response: ServerResponse;
@@ -69,15 +70,15 @@ class Receiver {
     return this.#gone.signal.aborted;
   }
 
-  /** Or gone, as it also is once it has taken nothing for too long. */
+  /** Resolves when the response has drained, or the client has disconnected or timed out. */
   async drained(): Promise<void> {
-    // A large value is a single write, which may take much longer than that, and goes on its way all the time.
+    // A large value is a single write that may outlast the timeout, so progress is measured on the socket.
     const progress = new LinkProgress();
-    // Looks are counted, not time: while the node itself stands still it sends nothing, and the receiver is not to blame.
+    // Checks are counted instead of time, so that a pause of this process does not time the client out.
     let idleLooks = 0;
     let unsentBytes = this.#response.writableLength;
     const looker = setInterval(() => {
-      // Over HTTP/2 the bytes wait for the stream's window, and the socket has no backlog that could move.
+      // Over HTTP/2 the bytes wait for the stream's flow-control window, so progress shows in the response's buffer.
       const hasShrunk = this.#response.writableLength < unsentBytes;
       unsentBytes = this.#response.writableLength;
       idleLooks = progress.hasMoved(this.#connection) || hasShrunk ? 0 : idleLooks + 1;

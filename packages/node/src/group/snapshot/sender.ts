@@ -6,15 +6,15 @@ import type { Logger } from "../../log-lines/logger.js";
 import type { Bandwidth } from "./bandwidth.js";
 import { Transfer } from "./transfer.js";
 
-/** A follower that is silent for so long may have missed the announcement, or have been restarted: it is told again. */
+/** The announcement is repeated after this much silence, since the follower may have missed it or restarted. */
 const ANNOUNCE_AGAIN_MS = 500;
 
 export interface SnapshotSenderOptions {
   readonly bandwidth: Bandwidth;
-  /** How long a silent follower's stream stays open. */
+  /** The idle timeout for a follower's stream. */
   readonly idleMs: number;
   readonly openSnapshot: () => Promise<SnapshotReader>;
-  /** What stands at an index of the log as the base of a snapshot. */
+  /** Returns the term and configuration at a log index, as the base for a snapshot. */
   readonly baseAt: (index: LogIndex) => LogBase | null;
   readonly announce: (message: InstallSnapshot) => void;
   readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
@@ -22,7 +22,7 @@ export interface SnapshotSenderOptions {
   readonly logger: Logger;
 }
 
-/** One follower that the core announced a snapshot to. */
+/** A follower to which the core has announced a snapshot. */
 interface Follower {
   readonly announced: InstallSnapshot;
   transfer: Transfer | null;
@@ -32,8 +32,8 @@ interface Follower {
 }
 
 /**
- * The leader's end: what the core announced is streamed to each follower once that asks for it, one stream each, all within
- * one bandwidth. A follower that comes back goes on where it was, for as long as its stream is open (S10).
+ * The leader's side of a transfer. It streams an announced snapshot to each follower that fetches it, within a shared
+ * bandwidth limit. A follower that reconnects resumes where it stopped, as long as its stream is still open (S10).
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -46,7 +46,7 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** Snapshots that followers have installed. */
+  /** The number of snapshots that followers have installed. */
   get sent(): number {
     return this.#sent;
   }
@@ -55,19 +55,21 @@ export class SnapshotSender {
     return this.#sentBytes;
   }
 
-  /** What a follower will ask the log for once it has its snapshot begins behind this index; null: none is under way. */
+  /**
+   * Returns the index of the snapshot being sent to `peer`, which will need the log after it. Null if there is none.
+   */
   coveredFor(peer: ServerId): LogIndex | null {
     const follower = this.#followers.get(peer);
     return follower === undefined ? null : (follower.transfer?.base ?? follower.announced.base).index;
   }
 
-  /** Takes note of the announcements among the messages that the core sends. */
+  /** Records the snapshot announcements among the core's outgoing messages. */
   announced(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind !== "installSnapshot" || !message.withData) continue;
       const before = this.#followers.get(message.to);
       const transfer = before?.announced.term === message.term ? (before.transfer ?? null) : null;
-      // A stream that is open already and reaches far enough will do.
+      // An open stream is reused if its index is high enough.
       const kept = transfer !== null && transfer.base.index >= message.base.index ? transfer : null;
       if (before !== undefined && before.transfer !== kept) this.#close(before);
       this.#followers.set(message.to, {
@@ -88,7 +90,7 @@ export class SnapshotSender {
     switch (message.kind) {
       case "fetch":
         if (transfer !== null) transfer.resume(message.next, nowMs);
-        // It may have asked again before it heard of this one.
+        // The follower may have repeated its fetch before it received this stream's `begin`.
         else if (follower.transfer?.isFresh === true) follower.transfer.begin();
         else void this.#open(follower, nowMs);
         return;
@@ -115,13 +117,13 @@ export class SnapshotSender {
     }
   }
 
-  /** This server does not lead any more, or stops. */
+  /** Closes all streams. */
   stop(): void {
     for (const follower of this.#followers.values()) this.#close(follower);
     this.#followers.clear();
   }
 
-  /** Opens a new stream; one that was open is of no use to this follower, which knows nothing of it. */
+  /** Opens a new stream. Any existing one is closed, since the follower does not know about it. */
   async #open(follower: Follower, nowMs: number): Promise<void> {
     if (follower.opening) return;
     follower.opening = true;
@@ -193,7 +195,7 @@ export class SnapshotSender {
   #close(follower: Follower): void {
     const { transfer } = follower;
     follower.transfer = null;
-    // A reader that cannot be closed went with its store.
+    // Closing fails only if the reader's store is already closed.
     void transfer?.close().catch(() => undefined);
   }
 }

@@ -4,42 +4,42 @@ import type { InstallSnapshot, LogBase } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
-/** Chunks that are out and not acknowledged: enough to keep a connection busy, and what a cut one costs in memory. */
+/** The most unacknowledged chunks. This is enough to keep a connection busy, and bounds a stream's memory. */
 const WINDOW_CHUNKS = 8;
 
-/** What was sent counts as on its way for so long at least, and at most. */
+/** The bounds of the retransmission timeout. */
 const PATIENCE_MS = { min: 250, max: 30_000 };
-/** So much of that time stays with each acknowledgement, however soon it comes: behind a silence there are several at one time. */
+/** An acknowledgement shrinks the timeout by at most this factor, because they arrive in bursts after a silence. */
 const PATIENCE_KEPT = 15 / 16;
 
 export interface TransferOptions {
-  /** Given to each stream that is opened; never twice. */
+  /** Unique for each stream that the sender opens. */
   readonly id: number;
   readonly announced: InstallSnapshot;
   readonly reader: SnapshotReader;
-  /** What the reader's stream covers. */
+  /** The log position that the snapshot covers. */
   readonly base: LogBase;
   readonly bandwidth: Bandwidth;
-  /** When the follower asked for it. */
+  /** When the follower requested the snapshot. */
   readonly askedMs: number;
   readonly send: (body: SnapshotBody) => void;
   readonly onSent: (bytes: number) => void;
-  /** The stream cannot be read any more. */
+  /** Called when the snapshot cannot be read. */
   readonly onFailed: (error: unknown) => void;
 }
 
-/** One stream on its way to one follower, as fast as the window and the bandwidth allow. */
+/** Streams one snapshot to one follower, as fast as the window and the bandwidth limit allow. */
 export class Transfer {
   readonly #options: TransferOptions;
   #acknowledged = 0;
   #next = 0;
   #sending = false;
   #closed = false;
-  /** When the follower acknowledged anything last. */
+  /** The time of the last acknowledgement. */
   #heardMs: number;
-  /** When all that it lacks was sent again last. */
+  /** The time of the last retransmission. */
   #againMs = 0;
-  /** How long it may acknowledge nothing before what was sent counts as lost: twice as long as between two acknowledgements. */
+  /** The retransmission timeout, which is about twice the time between acknowledgements. */
   #patienceMs = PATIENCE_MS.min;
 
   constructor(options: TransferOptions) {
@@ -55,19 +55,19 @@ export class Transfer {
     return this.#options.base;
   }
 
-  /** Nothing of it was taken in yet: a follower that knows nothing of it can begin with it. */
+  /** Whether no chunk has been acknowledged yet, so that a follower can still start this stream from the beginning. */
   get isFresh(): boolean {
     return this.#acknowledged === 0;
   }
 
-  /** Names the stream, and sends it from the start. */
+  /** Sends the stream's id and base, followed by its chunks from the start. */
   begin(): void {
     this.#options.send({ kind: "begin", base: this.#options.base });
     this.#next = 0;
     this.#send();
   }
 
-  /** A chunk has arrived, and the follower has everything before `next`. */
+  /** Records that the follower has all chunks before `next`. */
   acknowledged(next: number, nowMs: number): void {
     const tookMs = nowMs - this.#heardMs;
     this.#waitFor(Math.max(2 * tookMs, PATIENCE_KEPT * this.#patienceMs));
@@ -76,8 +76,8 @@ export class Transfer {
   }
 
   /**
-   * The follower hears nothing, and wants what is behind `next`. It may have been lost: then it is sent again, out of memory (S10). Over a slow link it
-   * is on its way, and sent again with each question there would be ever more of the same before what is new.
+   * Handles a repeated fetch for the chunks from `next` on. They are resent from memory (S10), but only after the
+   * retransmission timeout. On a slow link they may still be in transit, and duplicates would delay new chunks.
    */
   resume(next: number, nowMs: number): void {
     this.#advance(next);
@@ -125,7 +125,7 @@ export class Transfer {
       const waitMs = bandwidth.take(bytes.length, performance.now());
       if (waitMs > 0) await pause(waitMs, { ref: false });
       if (this.#closed) return;
-      // Meanwhile the follower may have asked for an earlier one.
+      // The stream may have been rewound during the wait.
       if (this.#next !== number) continue;
       this.#next += 1;
       send({ kind: "chunk", number, bytes });

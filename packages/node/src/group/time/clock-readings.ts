@@ -1,7 +1,7 @@
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { Configuration, ServerId } from "raft-ts";
 
-/** A member's wall clock minus the leader's monotonic clock. The round trip of the question leaves it open between two bounds. */
+/** Bounds on a member's wall clock minus the leader's monotonic clock. They differ by the request's round trip. */
 export interface ClockReading {
   readonly lowMs: number;
   readonly highMs: number;
@@ -10,14 +10,14 @@ export interface ClockReading {
 export type ClockReadings = ReadonlyMap<ServerId, ClockReading>;
 export type Voters = Pick<Configuration, "voters" | "outgoing">;
 
-/** The offset on which a majority of the voters agree, of each half while the configuration is joint; null if there is none (F11). */
+/** Returns the offset on which a majority of voters agree (of both halves in joint consensus), or null (F11). */
 export function agreedOffset(
   readings: ClockReadings,
   { outgoing, voters }: Voters,
   ownMs: number,
 ): number | null {
   const offsets = [...voters, ...outgoing].flatMap((voter) => readings.get(voter)?.lowMs ?? []);
-  // The leader's own clock is known exactly. Among the others the earliest wins, since a time that is too early deletes nothing.
+  // The leader's exact clock is tried first, then the others from the earliest, since an early time deletes nothing.
   for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
     const agrees = (voter: ServerId): boolean => {
       const reading = readings.get(voter);
@@ -33,12 +33,12 @@ export function isOff(reading: ClockReading, offsetMs: number): boolean {
   return Math.abs(errorOf(reading, offsetMs)) > CLOCK_TOLERANCE_MS;
 }
 
-/** By how much a clock is certainly ahead of `offsetMs`; negative if it is behind. */
+/** Returns the least amount by which a clock is ahead of `offsetMs`. It is negative if the clock is behind. */
 export function errorOf({ highMs, lowMs }: ClockReading, offsetMs: number): number {
   return Math.max(0, lowMs - offsetMs) + Math.min(0, highMs - offsetMs);
 }
 
-/** Says "3 s ahead of" or "365 days behind". */
+/** Returns text such as "3 s ahead of" or "365 days behind". */
 export function describeError(errorMs: number): string {
   const seconds = Math.abs(errorMs) / 1000;
   const units = [

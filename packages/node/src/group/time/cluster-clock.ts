@@ -5,20 +5,20 @@ import type { Logger } from "../../log-lines/logger.js";
 import { agreedOffset, describeError, errorOf, isOff } from "./clock-readings.js";
 import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
-/** The leader asks for all clocks this often. An answer that comes after the next question is not used. */
+/** The interval at which the leader polls all clocks. A response that arrives in a later round is ignored. */
 const ROUND_MS = 1_000;
-/** While writes wait for the outcome, a member that has not answered is asked again this often: its lane may just be connecting. */
+/** The retry interval while writes are waiting for the result, since a member's lane may still be connecting. */
 const ASK_AGAIN_MS = 100;
-/** After this many rounds without the answers of a majority, the voters count as not agreeing. */
+/** After this many rounds without responses from a majority, the voters are considered to disagree. */
 const SILENT_ROUNDS_MAX = 2;
-/** A leader that has nobody to ask believes a jump of its clock once the clock has kept to it for this long. */
+/** A leader with no voter to ask accepts a jump of its clock once the clock has been steady for this long. */
 const JUMP_WAIT_MS = 5 * 60_000;
 
 /** The machine's clocks. */
 export interface Clocks {
   readonly wallMs: () => number;
   readonly monotonicMs: () => number;
-  /** This one goes on while the machine is suspended, and is never set. */
+  /** Unlike the other two, this clock is never set and also runs while the machine is suspended. */
   readonly uptimeMs: () => number;
 }
 
@@ -26,7 +26,7 @@ export interface ClusterClockOptions extends Clocks {
   readonly group: GroupId;
   readonly self: ServerId;
   readonly configuration: () => Configuration;
-  /** The newest format of the log that a reachable member understands; null when that is not known. */
+  /** Returns the newest log format that a reachable member supports, or null if that is unknown. */
   readonly logFormatOf: (member: ServerId) => number | null;
   readonly nameOf: (member: ServerId) => string;
   readonly send: (member: ServerId, message: ClockMessage) => void;
@@ -34,22 +34,22 @@ export interface ClusterClockOptions extends Clocks {
 }
 
 /**
- * Finds the calendar time on which a majority of the voters agree, for one leadership (F11). It is kept as an offset to the monotonic clock,
- * so a jump of this member's wall clock does not move it.
+ * Determines the calendar time on which a majority of the voters agree, during one leader's term (F11). The time is
+ * kept as an offset from the monotonic clock, so a jump of this member's wall clock does not affect it.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
   #round = { startMs: -Infinity, askedMs: -Infinity, ownOffsetMs: 0, isDecided: false };
-  /** The answers of this round. */
+  /** The responses in this round. */
   readonly #readings = new Map<ServerId, ClockReading>();
-  /** The answers of the round before stand in for those that are under way. */
+  /** The previous round's responses, which stand in for those that have not arrived yet. */
   #earlierReadings: ClockReadings = new Map();
-  /** The last offset that was agreed; null before the first. */
+  /** The last agreed offset, or null if there has been none. */
   #offsetMs: number | null = null;
   #isAgreed = false;
   #isSettled = false;
   #silentRounds = 0;
-  /** The wall clock minus the uptime, as it was last believed, and since when the clock has had its present offset. */
+  /** The last trusted boot time (wall clock minus uptime), and the time of the wall clock's last jump. */
   #own = { bootMs: 0, steadySinceMs: 0 };
   #alarm: string | null = null;
 
@@ -57,30 +57,30 @@ export class ClusterClock {
     this.#options = options;
   }
 
-  /** The calendar minus the monotonic clock; null while no majority agrees. */
+  /** Calendar time minus the monotonic clock, or null while no majority agrees. */
   get agreedOffsetMs(): number | null {
     return this.#isAgreed ? this.#offsetMs : null;
   }
 
-  /** False until it is known whether the voters agree: at first, and again after this member's clock has jumped. */
+  /** Whether a round has been decided since this member became the leader and since its clock last jumped. */
   get isSettled(): boolean {
     return this.#isSettled && !this.#hasJumped();
   }
 
-  /** Names the members whose clocks are off; null if there is none. */
+  /** A message naming the members whose clocks are off, or null if there are none. */
   get alarm(): string | null {
     return this.#alarm;
   }
 
   /**
-   * Returns the time for a record. While no majority agrees, the last agreed time runs on. If there was none, it is the earliest clock that is
-   * not before `notBeforeMs`, since timestamps cannot come back from the future.
+   * Returns the timestamp for a record. While no majority agrees, the last agreed time keeps running. If there was
+   * none, the earliest clock not before `notBeforeMs` is used, because a timestamp in the future cannot be corrected.
    */
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;
     const [nowMs, ownMs] = [monotonicMs(), wallMs()];
     const timeMs = this.#offsetMs === null ? this.#guess(nowMs, ownMs, notBeforeMs) : nowMs + this.#offsetMs;
-    // This member's own clock is the more exact one as long as it agrees.
+    // This member's own clock is more precise, so it is used whenever it is within the tolerance.
     return Math.max(0, Math.abs(ownMs - timeMs) <= CLOCK_TOLERANCE_MS ? ownMs : Math.round(timeMs));
   }
 
@@ -125,7 +125,7 @@ export class ClusterClock {
     const { learners, outgoing, voters } = configuration();
     this.#round.askedMs = nowMs;
     for (const member of new Set([...voters, ...outgoing, ...learners])) {
-      // An older version would cut the connection for the question.
+      // An older version would close the connection on receiving this request.
       if (this.#readings.has(member) || (logFormatOf(member) ?? 0) < CALENDAR_FORMAT) continue;
       send(member, { kind: "clockRequest", group, sentMs: Math.floor(nowMs) });
     }
@@ -140,7 +140,7 @@ export class ClusterClock {
     const isOlder = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
     if (voters.length === 1 || (offsetMs === null && voters.some(isOlder))) {
-      // Answers of newer members are still to come unless this one is the only voter, and they count for more.
+      // The leader falls back on its own clock only after every voter that can respond has, and none contradicts it.
       const isWaiting = (voter: ServerId): boolean =>
         !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
       const contradicts = (voter: ServerId): boolean => {
@@ -152,7 +152,7 @@ export class ClusterClock {
       this.#settle(offsetMs);
   }
 
-  /** A leader that has nobody to ask believes its clock, unless that has jumped lately. A suspension of the machine is no jump. */
+  /** Returns the leader's own offset, or null if its clock jumped recently. Suspending the machine is not a jump. */
   #believedOwnOffset(): number | null {
     const { monotonicMs, uptimeMs, wallMs } = this.#options;
     const { ownOffsetMs } = this.#round;
@@ -196,7 +196,7 @@ export class ClusterClock {
   }
 
   #guess(nowMs: number, ownMs: number, notBeforeMs: number): number {
-    // A cluster that has never agreed has nothing to judge the clocks by.
+    // A cluster that has never agreed on a time has no lower bound to check the clocks against.
     if (notBeforeMs === 0) return ownMs;
     const readings = new Map([...this.#earlierReadings, ...this.#readings]);
     const times = [...readings.values()].map(({ lowMs }) => nowMs + lowMs);

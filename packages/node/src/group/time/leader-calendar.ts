@@ -6,16 +6,16 @@ import { ClusterClock } from "./cluster-clock.js";
 import type { ClusterClockOptions } from "./cluster-clock.js";
 
 export interface LeaderCalendarOptions extends ClusterClockOptions {
-  /** The state machine that is live; null at a witness. */
+  /** Returns the current state machine, or null on a witness. */
   readonly machine: () => StateMachine | null;
-  /** The leader's log time; null until the first entry of its term is applied. */
+  /** Returns the leader's log time, or null until the first entry of its term is applied. */
   readonly logTimeMs: () => number | null;
 }
 
-/** A member's part in the cluster's time (F11): it tells the leader its clock, and while it leads it keeps the log's calendar current. */
+/** Reports this member's clock to the leader, and keeps the calendar in the log up to date while it leads (F11). */
 export class LeaderCalendar {
   readonly #options: LeaderCalendarOptions;
-  /** Null unless this member leads. */
+  /** Null unless this member is the leader. */
   #clock: ClusterClock | null = null;
   #resumes = false;
 
@@ -23,27 +23,27 @@ export class LeaderCalendar {
     this.#options = options;
   }
 
-  /** Whether the log has what this leader knows of the time, so that a write which depends on it may follow. */
+  /** Whether the calendar in the log matches this leader's, so that writes that depend on the time may be proposed. */
   get isSettled(): boolean {
     return this.#clock?.isSettled === true && this.#options.logTimeMs() !== null && this.#news() === null;
   }
 
-  /** Names the members whose clocks are off. Only a leader knows of any. */
+  /** A message naming the members whose clocks are off. It is always null on a follower. */
   get alarm(): string | null {
     return this.#clock?.alarm ?? null;
   }
 
-  /** Whether a restore has suspended expiry and trimming, as far as this replica has applied the log. */
+  /** Whether a restore has suspended expiry and trimming, according to the applied entries. */
   get isHeld(): boolean {
     return this.#options.machine()?.calendar.isHeld === true;
   }
 
-  /** The time by which things may be deleted; null while no majority agrees on one. */
+  /** Returns the time to use for deleting data by age, or null while no majority agrees on the time. */
   agreedMs(): number | null {
     return (this.#clock?.agreedOffsetMs ?? null) === null ? null : this.nowMs();
   }
 
-  /** The time for a record, which there is also while no majority agrees. */
+  /** Returns the timestamp for a record. One is available even while no majority agrees. */
   nowMs(): number {
     const machine = this.#options.machine();
     const originMs = machine?.calendar.originMs ?? 0;
@@ -60,7 +60,7 @@ export class LeaderCalendar {
     this.#resumes = false;
   }
 
-  /** Has this leader end a restore's hold. */
+  /** Makes this leader resume the expiry and trimming that a restore suspended. */
   resume(): void {
     this.#resumes = this.#clock !== null;
   }
@@ -76,7 +76,7 @@ export class LeaderCalendar {
     else send(from, { kind: "clockResponse", group, sentMs, wallMs: Math.max(0, Math.floor(wallMs())) });
   }
 
-  /** Returns the entry that the log lacks; null for none. */
+  /** Returns the command to propose now, or null if none is due. */
   due(): Command | null {
     if (this.#resumes && this.isHeld) return { kind: "expiryResume" };
     return this.#clock?.isSettled === true ? this.#news() : null;

@@ -1,11 +1,11 @@
 import { isStoreGone } from "./store-gone.js";
 
-/** One read of the store at a time, for a duty that is asked again and again and must not wait. */
+/** Runs one store read at a time in the background, for a task that is polled and must not block. */
 export class BackgroundLook {
   #isRunning = false;
   #failure: { readonly error: unknown } | null = null;
 
-  /** It throws what the last read failed with, unless the store was gone. */
+  /** Rethrows the error of a failed read, unless the cause was that the store became unavailable. */
   get isRunning(): boolean {
     if (this.#failure !== null) throw this.#failure.error;
     return this.#isRunning;

@@ -1,6 +1,6 @@
 import { StoreClosedError, StoreCorruptError, StoreFailedError } from "@raftkv/store";
 
-/** A snapshot took the store's place during a read, or the store is damaged and has said so itself, or the node ends. */
+/** Whether a read failed because the store was replaced, closed or damaged, all of which are handled elsewhere. */
 export function isStoreGone(error: unknown): boolean {
   return (
     error instanceof StoreClosedError ||

@@ -1,23 +1,23 @@
 import type { Command, StreamReads } from "@raftkv/fsm";
 import { BackgroundLook } from "./background-look.js";
 
-/** All streams are looked at this often. A round costs no read of the store for a stream that needs nothing. */
+/** The interval at which all streams are checked. A stream that needs no work costs no store read. */
 const ROUND_MS = 500;
-/** Streams whose commands are worked out in one go. */
+/** The most streams examined in one background read. */
 const LOOK_STREAMS_MAX = 32;
 
-/** Trims streams by their settings, deletes the chunks behind trims and ends abandoned streams, for one leadership. */
+/** Applies retention limits, deletes trimmed chunks and ends abandoned streams. It lives for one leader's term. */
 export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
   readonly #look = new BackgroundLook();
   #roundAtMs = -Infinity;
-  /** Null until every stream of this round was seen to. */
+  /** When the round finished, or null while it is in progress. */
   #roundEndMs: number | null = null;
-  /** The streams of this round that are still to be seen to. */
+  /** The streams that this round has not examined yet. */
   #names: Uint8Array[] = [];
   readonly #ready: Command[] = [];
-  /** The streams of this round that may have more chunks to delete than one entry takes. */
+  /** The streams in this round that may have more chunks to delete than fit in one entry. */
   #sweeping: Uint8Array[] = [];
 
   constructor(streams: StreamReads, wallMs: () => number) {
@@ -25,7 +25,9 @@ export class StreamUpkeep {
     this.#wallMs = wallMs;
   }
 
-  /** To be asked while none of its commands is under way. `nowMs` is of a monotonic clock. */
+  /**
+   * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is monotonic.
+   */
   next(nowMs: number): Command | null {
     if (this.#look.isRunning) return null;
     const command = this.#ready.shift();
@@ -36,7 +38,8 @@ export class StreamUpkeep {
     if (this.#names.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceMs = nowMs - this.#roundAtMs;
-      // Long trims get as much time as the round took, or many streams would leave each of them one entry a round.
+      // Long trims get as much time as the round took. Otherwise, with many streams, each would get one entry per
+      // round.
       const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
       const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
       if (sweep !== null || sinceMs < ROUND_MS) return sweep;
@@ -50,7 +53,7 @@ export class StreamUpkeep {
     return null;
   }
 
-  /** Between the rounds a long trim goes on at full speed. */
+  /** Continues long trims at full speed between rounds. */
   #sweepOn(): Command | null {
     for (let name = this.#sweeping.at(-1); name !== undefined; name = this.#sweeping.at(-1)) {
       const command = this.#streams.sweep(name, this.#wallMs());

@@ -2,22 +2,26 @@ import type { Command, StateMachine } from "@raftkv/fsm";
 import { KeyExpiry } from "./key-expiry.js";
 import { StreamUpkeep } from "./stream-upkeep.js";
 
-/** The leader's work on keys that expire and on streams. They take turns, so that a backlog of one does not hold the other up. */
+/**
+ * Alternates between key expiry and stream upkeep on the leader, so that a backlog in one does not starve the other.
+ */
 export class Upkeep {
   readonly machine: StateMachine;
   readonly #expiry: KeyExpiry;
   readonly #streams: StreamUpkeep;
   #streamsFirst = false;
 
-  /** @param agreedMs the cluster's time; null while no majority agrees on one. */
+  /** @param agreedMs returns the cluster's time, or null while no majority agrees on it. */
   constructor(machine: StateMachine, agreedMs: () => number | null) {
     this.machine = machine;
     this.#expiry = new KeyExpiry(machine.expiring);
-    // At the time 0 no record is old, while the limits on size and count still hold.
+    // At time 0 no record is too old, while the limits on size and count still apply.
     this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
-  /** To be asked while none of its commands is under way. `nowMs` is the leader's log time. */
+  /**
+   * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is log time.
+   */
   next(nowMs: number): Command | null {
     const { calendar, logTimeMs } = this.machine;
     if (calendar.isHeld) return null;
