@@ -1,6 +1,6 @@
 /*
- * Preloaded into a node process: while the file FAIL_SYNC stands in its data directory, syncs of its log fail with EIO,
- * as those of a disk do that lost pages: writes to it too, where each syncs itself. Everything else goes through.
+ * This library is preloaded into a node process. While the file FAIL_SYNC exists in the node's data directory, syncs of
+ * the log fail with EIO, and so do O_DSYNC writes to it. All other calls pass through.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -41,7 +41,7 @@ int fdatasync(int fd) { return sync_with("fdatasync", fd); }
 
 int fsync(int fd) { return sync_with("fsync", fd); }
 
-/* The bytes are in the page cache then, and whoever reads them finds them, as with a disk that fails. */
+/* The write fails only after it was made, so its bytes are visible in the page cache, as with a real failing disk. */
 static ssize_t written(int fd, ssize_t result) {
   if ((fcntl(fd, F_GETFL) & O_DSYNC) == 0 || !doomed(fd)) return result;
   errno = EIO;

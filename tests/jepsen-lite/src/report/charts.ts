@@ -7,12 +7,12 @@ const BUCKETS = 140;
 
 interface Bucket {
   readonly middle: number;
-  /** Milliseconds, ascending, of those that ended here with an answer. */
+  /** The sorted latencies, in milliseconds, of the operations that completed in this bucket. */
   readonly latencies: readonly number[];
   readonly unknown: number;
 }
 
-/** Latencies over time, on a logarithmic scale: median, the 99th of a hundred, and the longest. */
+/** Draws the median, p99 and maximum latency over time, on a logarithmic scale. */
 export function drawLatency(report: RunReport, axis: TimeAxis): string {
   const buckets = bucketsOf(report.history, axis);
   const all = buckets.flatMap(({ latencies }) => latencies);
@@ -39,7 +39,7 @@ export function drawLatency(report: RunReport, axis: TimeAxis): string {
   return picture({ axis, faults: report.faults, height: HEIGHT }, grid.join("") + drawn.join(""));
 }
 
-/** Operations a second over time: those that were answered, and those of unknown outcome. */
+/** Draws the rates of answered operations and of operations with an unknown outcome over time. */
 export function drawThroughput(report: RunReport, axis: TimeAxis): string {
   const buckets = bucketsOf(report.history, axis);
   const seconds = (axis.to - axis.from) / BUCKETS / 1000;
@@ -77,14 +77,14 @@ function bucketsOf(history: readonly ReportOperation[], axis: TimeAxis): Bucket[
   }));
 }
 
-/** At most one number: a spread of a hundred thousand arguments is too much for a call. */
+/** Returns the maximum in an array of at most one element. `Math.max(...numbers)` could overflow the stack. */
 function maxima(numbers: readonly number[]): number[] {
   let most: number | null = null;
   for (const number of numbers) if (most === null || number > most) most = number;
   return most === null ? [] : [most];
 }
 
-/** `sorted`: ascending, not empty. */
+/** `sorted` must be ascending and non-empty. */
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.max(Math.ceil(share * sorted.length) - 1, 0)] as number;
 }
@@ -98,7 +98,7 @@ function scaleLine(y: number, text: string): string {
   return `<line class="grid" x1="${LEFT}" y1="${px(y)}" x2="${WIDTH - RIGHT}" y2="${px(y)}"/><text class="tick" x="58" y="${px(y + 4)}" text-anchor="end">${text}</text>`;
 }
 
-/** Broken where there is nothing: a gap is a stall, and must not look like a slope. */
+/** Breaks the line where there is no data, so that a stall appears as a gap rather than a slope. */
 function pathOf(points: readonly (readonly [number, number] | null)[]): string {
   let path = "";
   let isOpen = false;

@@ -21,7 +21,7 @@ svg{width:100%;height:auto;display:block}svg text{font:11px system-ui,sans-serif
 
 type Key = readonly [colour: string, name: string];
 
-/** One page without anything outside of it: no scripts, no fonts, no pictures to fetch. */
+/** Renders a self-contained page, with no scripts or external resources. */
 export function renderReport(report: RunReport): string {
   const axis = timeAxis(report);
   const parts = [

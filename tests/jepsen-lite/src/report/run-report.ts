@@ -4,46 +4,45 @@ import type { Outcome } from "@raftkv/checker";
 export interface ReportOperation {
   readonly process: number;
   readonly key: string;
-  /** What was asked and told. */
+  /** A summary of the request and its response. */
   readonly label: string;
   readonly outcome: Outcome;
-  /** In the report's unit. */
+  /** The start time in `RunReport.unit`. */
   readonly start: number;
-  /** `null`: it never ended. */
+  /** Null if the operation never completed. */
   readonly end: number | null;
-  /** Belongs to the window that is impossible. */
+  /** Whether the operation is part of the violation. */
   readonly isOffending: boolean;
 }
 
-/** Something that was done to the cluster. */
 export interface ReportFault {
-  /** Faults of one kind share a colour: `kill`, `partition` … */
+  /** The kind of fault, such as `kill` or `partition`. Faults of one kind share a colour. */
   readonly kind: string;
   readonly label: string;
   readonly start: number;
-  /** `null`: until the end. */
+  /** Null if the fault lasted until the end of the run. */
   readonly end: number | null;
 }
 
 export interface ReportVerdict {
-  /** `null`: undecided, which is no pass. */
+  /** Null means undecided, which does not count as a pass. */
   readonly ok: boolean | null;
   readonly headline: string;
-  /** What is wrong, as the terminal tells it; empty when nothing is. */
+  /** The description of the problem that is also printed to the terminal. It is empty for a pass. */
   readonly explanation: string;
 }
 
-/** Everything that a page shows. It has no other source: the same input gives the same page. */
+/** The complete input of a report page. The same input always produces the same page. */
 export interface RunReport {
   readonly title: string;
   readonly verdict: ReportVerdict;
-  /** Shown as a table, in this order. */
+  /** The rows of the summary table. */
   readonly facts: readonly (readonly [name: string, value: string])[];
-  /** `position`: places in the order of calls and returns; such a history has no latencies. */
+  /** With `position`, times are only the order of calls and returns, so there are no latencies. */
   readonly unit: "ms" | "position";
   readonly history: readonly ReportOperation[];
   readonly faults: readonly ReportFault[];
   readonly seed: string | null;
-  /** The line to paste to see it again. */
+  /** The command that repeats the run. */
   readonly command: string | null;
 }

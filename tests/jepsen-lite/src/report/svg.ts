@@ -1,11 +1,11 @@
 import type { ReportFault, RunReport } from "./run-report.js";
 
 export const WIDTH = 1120;
-/** Room for names on the left of every picture, so that all of them share one axis of time. */
+/** The left margin for labels. It is the same in every chart, so that their time axes line up. */
 export const LEFT = 64;
 export const RIGHT = 16;
 
-/** A place on the axis of time that all pictures of a page share. */
+/** The time axis shared by all charts on a page. */
 export interface TimeAxis {
   readonly from: number;
   readonly to: number;
@@ -21,7 +21,7 @@ export function timeAxis({ faults, history, unit }: RunReport): TimeAxis {
     to = Math.max(to, end ?? start);
   }
   if (from > to) [from, to] = [0, 1];
-  // What has no end is drawn to the right edge: that must lie behind the last thing that happened.
+  // Unfinished operations and faults extend to the right edge, so leave a margin after the last event.
   const margin = (to - from) * 0.03 || 1;
   to += margin;
   const scale = (WIDTH - LEFT - RIGHT) / (to - from);
@@ -36,7 +36,7 @@ export function escapeHtml(text: string): string {
     .replaceAll('"', "&quot;");
 }
 
-/** Numbers of pixels: more than a tenth nobody sees, and pages get long. */
+/** Rounds to a tenth of a pixel, which keeps the page small. */
 export function px(value: number): string {
   return String(Math.round(value * 10) / 10);
 }
@@ -52,13 +52,13 @@ const FAULT_COLOURS = [
   "#5b6b8c",
 ];
 
-/** One colour for each kind of fault, in the order in which they come. */
+/** Assigns a colour to each kind of fault, in order of first appearance. */
 export function faultColours(faults: readonly ReportFault[]): ReadonlyMap<string, string> {
   const kinds = [...new Set(faults.map(({ kind }) => kind))];
   return new Map(kinds.map((kind, at) => [kind, FAULT_COLOURS[at % FAULT_COLOURS.length] as string]));
 }
 
-/** The faults as bands from top to bottom. */
+/** Draws each fault as a vertical band. */
 export function faultBands(faults: readonly ReportFault[], axis: TimeAxis, height: number): string {
   const colours = faultColours(faults);
   return faults
@@ -77,7 +77,7 @@ export function timeText(time: number, { from, unit }: TimeAxis): string {
 
 const TICKS = 8;
 
-/** The axis itself, below a picture of this height. */
+/** Draws the time axis below a chart of the given height. */
 export function timeTicks(axis: TimeAxis, height: number): string {
   const step = niceStep((axis.to - axis.from) / TICKS, axis.unit);
   const origin = axis.unit === "ms" ? axis.from : 0;
@@ -102,7 +102,7 @@ function niceStep(least: number, unit: RunReport["unit"]): number {
   return unit === "position" ? Math.max(1, step) : step;
 }
 
-/** A picture with the bands of the faults behind it and the axis below. `body` is SVG within `height`. */
+/** Wraps the SVG `body` in a chart, with the fault bands behind it and the time axis below. */
 export function picture(
   { axis, faults, height }: { axis: TimeAxis; faults: readonly ReportFault[]; height: number },
   body: string,

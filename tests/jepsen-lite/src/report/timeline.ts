@@ -4,13 +4,13 @@ import type { TimeAxis } from "./svg.js";
 
 const LANE = 20;
 const BAR = 14;
-/** With more operations each is a piece of a path, without a name of its own. */
+/** Above this many operations, the bars are merged into paths and have no labels. */
 const NAMED_MAX = 3_000;
-/** What has no end fades out over this length. */
+/** The length in pixels over which an unfinished operation fades out. */
 const OPEN_LENGTH = 90;
 const CHARACTER = 6.1;
 
-/** A lane for each process, a bar for each operation. */
+/** Draws one lane per process and one bar per operation. */
 export function drawTimeline(report: RunReport, axis: TimeAxis): string {
   const { faults, history } = report;
   const { lanes, names } = lanesOf(history);
@@ -27,8 +27,7 @@ export function drawTimeline(report: RunReport, axis: TimeAxis): string {
 }
 
 /**
- * A process whose operation stayed open often goes on under another number. So a lane is given on when its process has done
- * its last.
+ * Assigns processes to lanes. A client often takes a new process number after an unknown outcome, so lanes are reused.
  */
 function lanesOf(history: readonly ReportOperation[]): { lanes: Map<number, number>; names: string[] } {
   const spans = new Map<number, { from: number; to: number }>();

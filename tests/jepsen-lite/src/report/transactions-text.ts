@@ -3,7 +3,7 @@ import type { TransactionFinding } from "@raftkv/checker";
 
 const FINDINGS_SHOWN = 5;
 
-/** What is wrong with a history of transactions: each anomaly by its name, with the transactions and the cycle. Ends without a newline. */
+/** Describes each anomaly with its name, its transactions and its cycle. There is no trailing newline. */
 export function describeTransactions(findings: readonly TransactionFinding[]): string {
   const blocks = findings.slice(0, FINDINGS_SHOWN).map((finding) => describeFinding(finding));
   if (findings.length > FINDINGS_SHOWN) {

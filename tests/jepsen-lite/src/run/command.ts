@@ -11,7 +11,7 @@ import { describeRefusals } from "./verdict/refusals.js";
 import { judgeRun } from "./verdict/verdict.js";
 import type { Judged, RunVerdict } from "./verdict/verdict.js";
 
-/** A contract with scripts. */
+/** Scripts depend on these exit codes. */
 export const RUN_EXIT = { kept: 0, broken: 1 } as const;
 
 export interface Done {
@@ -20,7 +20,7 @@ export interface Done {
   readonly dir: string;
 }
 
-/** Runs, judges and reports. `env` is for the nodes, beside their settings. */
+/** Runs the test, checks the history and writes the report. `env` adds to the nodes' environment. */
 export async function run(
   arguments_: RunArguments,
   tell: (line: string) => void,
@@ -34,7 +34,7 @@ export async function run(
   writeFileSync(join(dir, "history.jsonl"), formatHistory(judged.history));
   writeFileSync(join(dir, "results.json"), `${JSON.stringify(verdict, null, 2)}\n`);
   writeFileSync(join(dir, "report.html"), page(recorded, judged));
-  // The data of a run that failed are for whoever wants to know why.
+  // The nodes' data is kept only after a failure.
   if (verdict.ok) rmSync(join(dir, NODES), { recursive: true, force: true });
   for (const line of told(verdict)) tell(line);
   tell(`report: ${join(dir, "report.html")}`);
@@ -43,7 +43,7 @@ export async function run(
   return { exitCode: verdict.ok ? RUN_EXIT.kept : RUN_EXIT.broken, verdict, dir };
 }
 
-/** What the terminal shows at the end. */
+/** Returns the summary for the terminal. */
 function told(verdict: RunVerdict): string[] {
   const { answered, errors, failed, faults, findings, longestStallMs, operations, unknown } = verdict;
   const list = (counts: Readonly<Record<string, number>>): string =>
@@ -62,7 +62,7 @@ function told(verdict: RunVerdict): string[] {
   ];
 }
 
-/** What says whether the run could notice anything, and what no workload's check looks at. */
+/** Returns the results of the checks that belong to no workload: fault effects, errors and deadlines. */
 function judgedBeside({ effects, latestMs, refusals }: RunVerdict): (readonly [string, string])[] {
   return [
     ["faults with an effect", describeEffects(effects)],

@@ -1,4 +1,4 @@
-/** Ends a wait that takes longer, and says for what it was. What comes of `promise` later is nobody's any more. */
+/** Rejects after `limitMs` with an error that names `what` was awaited. A later result of `promise` is ignored. */
 export async function within<T>(limitMs: number, what: () => string, promise: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -11,7 +11,7 @@ export async function within<T>(limitMs: number, what: () => string, promise: Pr
   }
 }
 
-/** The time that a run may take in all: each of its waits ends with it, whatever hangs. */
+/** An overall time limit that applies to every wait of a run, so that the run cannot hang. */
 export class RunLimit {
   readonly #endMs: number;
 
@@ -19,7 +19,7 @@ export class RunLimit {
     this.#endMs = performance.now() + limitMs;
   }
 
-  /** @throws {Error} the time is over; says what was waited for. */
+  /** @throws {Error} if the run's time is up. The message names `what` was awaited. */
   wait<T>(what: () => string, promise: Promise<T>): Promise<T> {
     return within(Math.max(this.#endMs - performance.now(), 0), what, promise);
   }

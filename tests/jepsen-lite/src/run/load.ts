@@ -6,37 +6,37 @@ import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { Deadlines } from "./verdict/deadlines.js";
 
-/** The clients' deadline: short enough that faults leave outcomes unknown. */
+/** The clients' timeout. It is short enough for faults to produce unknown outcomes. */
 export const TIMEOUT_MS = 3_000;
-/** A call that has a deadline, and has no answer this long after the last fault, hangs. */
+/** A call that is still pending this long after the last fault is considered hung. */
 const HANG_MS = 60_000;
 const CONNECT_RETRY_MS = 200;
-/** As long as a run may be late. */
+/** This matches the time by which a run may overrun. */
 const INSIST_MS_MAX = 300_000;
 
-/** What a workload throws when it has given up an operation, and nothing of it was done. */
+/** A workload throws this when it abandons an operation that had no effect. */
 export class NothingDone extends Error {
   override readonly name = "NothingDone";
 }
 
-/** When an operation was under way: milliseconds since the run began. */
+/** An operation's start and end, in milliseconds since the run began. */
 export interface Span {
   readonly workload: string;
   readonly startMs: number;
   endMs: number | null;
-  /** The code of the error that it ended with. */
+  /** The error code, if the operation failed. */
   error: string | null;
 }
 
-/** Asks for one thing; `turn` until the load ends. */
+/** One iteration of a client's loop. */
 export type Turn = () => Promise<void>;
 
-/** All that clients ask, and what they are told, with one order over all workloads. */
+/** Runs the clients of all workloads, and records their operations in one history. */
 export class Load {
   readonly #recorder = new HistoryRecorder();
   readonly spans: Span[] = [];
   readonly errors = new Map<string, number>();
-  /** How the calls of all clients keep them. */
+  /** Tracks whether client calls return by their deadlines. */
   readonly deadlines = new Deadlines(() => this.nowMs());
   readonly #originMs: number;
   readonly #timeoutMs: number;
@@ -46,14 +46,14 @@ export class Load {
   readonly #loops: Promise<void>[] = [];
   readonly #alongside = new Set<Promise<void>>();
   readonly #end = new AbortController();
-  /** What no client may throw, and did. */
+  /** The first unexpected exception from a client or workload. */
   failure: Error | null = null;
   #processes = 0;
   #isClosed = false;
-  /** Operations that were called after this and answered, by workload. */
+  /** For each workload, the number of answered operations that were invoked since `countFromNow`. */
   #since = { call: Number.POSITIVE_INFINITY, answered: new Map<string, number>() };
 
-  /** @param endpoints where clients are told to look, when they are told. */
+  /** @param endpoints returns the current endpoints whenever a client connects. */
   constructor(endpoints: () => readonly string[], originMs: number, timeoutMs = TIMEOUT_MS) {
     this.#timeoutMs = timeoutMs;
     this.#endpoints = endpoints;
@@ -64,7 +64,7 @@ export class Load {
     return this.#end.signal.aborted;
   }
 
-  /** Aborted when no more is to be asked. */
+  /** Aborted when the workloads must stop sending requests. */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
@@ -77,7 +77,7 @@ export class Load {
     return performance.now() - this.#originMs;
   }
 
-  /** A client, as soon as a node takes one. @throws {RaftKvError} the load ended before. */
+  /** Connects a client, retrying until a node accepts it. @throws {RaftKvError} if the load ends first. */
   async client(options: Partial<ConnectOptions> = {}): Promise<Client> {
     const timeoutMs = options.timeoutMs ?? this.#timeoutMs;
     for (;;) {
@@ -92,7 +92,7 @@ export class Load {
     }
   }
 
-  /** For connections that are not of `client`. */
+  /** Registers the cleanup for a connection that was not created by `client`. */
   atClose(close: () => void): void {
     this.#closers.push(close);
   }
@@ -102,7 +102,7 @@ export class Load {
     return this.#processes - 1;
   }
 
-  /** Takes turns until the load ends, with random pauses of up to `pauseMs` between them. */
+  /** Repeats `turn` until the load ends, with random pauses of up to `pauseMs`. */
   loop(random: Random, pauseMs: number, turn: Turn): void {
     const run = async (): Promise<void> => {
       while (!this.isEnding) {
@@ -113,7 +113,7 @@ export class Load {
     this.#loops.push(run().catch((error: unknown) => this.#fail(error as Error)));
   }
 
-  /** Waits for it at the end as for a loop. */
+  /** Runs `act` in the background. `rest` waits for it to finish. */
   alongside(act: () => Promise<void>): void {
     const promise = act().catch((error: unknown) => this.#fail(error as Error));
     this.#alongside.add(promise);
@@ -121,8 +121,8 @@ export class Load {
   }
 
   /**
-   * Records an operation, whatever becomes of it. Only OUTCOME_UNKNOWN leaves it open: every other code promises that nothing
-   * was done. Returns what it answered, or null.
+   * Runs and records an operation, and returns its answer, or null on an error. Only OUTCOME_UNKNOWN leaves the
+   * operation open in the history, because every other error code guarantees that it had no effect.
    */
   async ask<A extends Answer>(
     workload: string,
@@ -148,14 +148,14 @@ export class Load {
       if (!(error instanceof RaftKvError)) throw error;
       if (error.outcomeKnown) this.#recorder.fail(id);
       else this.#recorder.unknown(id);
-      // What the end of the run cuts off was refused by nobody.
+      // An error caused by closing the load is not a rejection by the cluster.
       if (!this.#isClosed) span.error = error.code;
       this.errors.set(error.code, (this.errors.get(error.code) ?? 0) + 1);
       return null;
     }
   }
 
-  /** Asks until it is answered: a last look that was refused has seen nothing. For what only looks. */
+  /** Retries a read-only operation until it is answered, since a failed final read would verify nothing. */
   async insist<A extends Answer>(
     workload: string,
     process: number,
@@ -172,7 +172,7 @@ export class Load {
     }
   }
 
-  /** From here on it is counted what is called and answered. */
+  /** Resets the counts of `answeredSince`. */
   countFromNow(): void {
     this.#since = { call: this.spans.length, answered: new Map() };
   }
@@ -181,7 +181,7 @@ export class Load {
     return this.#since.answered.get(workload) ?? 0;
   }
 
-  /** Asks for no more, and waits for what is under way. @throws {Error} a call hangs, or a client threw what it must not. */
+  /** Stops the loops and waits for pending calls. @throws {Error} if a call hangs or a workload threw. */
   async rest(): Promise<void> {
     this.#end.abort();
     let timer: NodeJS.Timeout | undefined;
@@ -199,7 +199,7 @@ export class Load {
     throw new Error(`no answer ${HANG_MS} ms after the last fault, each has a deadline: ${told.join("; ")}`);
   }
 
-  /** By the numbers of `spans`. */
+  /** Returns the operations, with the same indexes as `spans`. */
   history(): Operation[] {
     return this.#recorder.history();
   }

@@ -2,7 +2,7 @@ import type { Argv } from "yargs";
 import { NEMESES } from "./nemeses/all.js";
 import { WORKLOADS } from "./workloads/all.js";
 
-/** Small knobs are no fault with a beginning and an end: they hold from the start of the cluster. */
+/** Churn is not a scheduled fault. It selects small limits that apply for the whole run. */
 export const CHURN = "churn";
 
 export interface RunArguments {
@@ -12,9 +12,9 @@ export interface RunArguments {
   readonly seed: number;
   readonly nodes: number;
   readonly pauseMs: number;
-  /** Answers that a workload must have had for every minute. */
+  /** The minimum number of answers per minute for each workload. */
   readonly floor: number;
-  /** The report goes to a new directory below this one. */
+  /** The report is written to a new subdirectory of this directory. */
   readonly out: string;
 }
 
@@ -34,7 +34,7 @@ function parseTime(text: string): number {
   throw new Error(`--time is "${text}", but must be a time from 10s to 24h, as 90s, 5m or 1h`);
 }
 
-/** `all`, `none`, or names with commas between. */
+/** Parses `all`, `none`, or a comma-separated list of names. */
 function parseNames(option: string, text: string, known: readonly string[], mayBeNone: boolean): string[] {
   if (text === "all") return [...known];
   if (mayBeNone && text === "none") return [];
@@ -52,7 +52,7 @@ function parseNumber(option: string, text: string, from: number, to: number): nu
   throw new Error(`--${option} is "${text}", but must be a whole number from ${from} to ${to}`);
 }
 
-/** The line that runs it again. */
+/** Returns the command that repeats this run. */
 export function commandOf(run: RunArguments): string {
   const names = (chosen: readonly string[], all: readonly string[]): string =>
     chosen.join() === all.join() ? "all" : chosen.length === 0 ? "none" : chosen.join(",");
@@ -66,7 +66,7 @@ function listOf(all: readonly { readonly name: string; readonly about: string }[
   return all.map(({ about, name }) => `  ${name.padEnd(10)} ${about}`).join("\n");
 }
 
-/** Adds the run itself, which has no name, to the command line. `run` gets what was asked for. */
+/** Adds the default command, which calls `run` with the parsed arguments. */
 export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => void): Argv {
   const text = (describe: string, default_: string) =>
     ({ type: "string", describe, default: default_, requiresArg: true }) as const;

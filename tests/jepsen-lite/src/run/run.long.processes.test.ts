@@ -18,7 +18,7 @@ describe("a run against real processes", function () {
   it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers and transactions", async () => {
     const seed = drawnSeed();
     const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.long.processes.test.ts`;
-    // At once: nothing else tells of it when the whole test is ended from outside.
+    // Print the seed now, in case the test is killed before it can report a failure.
     process.stdout.write(`      ${again}\n`);
     const lines: string[] = [];
     const { dir, verdict } = await run(

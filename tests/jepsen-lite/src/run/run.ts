@@ -24,45 +24,47 @@ import type { Standstill } from "./verdict/standstills.js";
 import { WORKLOADS } from "./workloads/all.js";
 import type { Stage, Workload } from "./workloads/workload.js";
 
-/** Behind the faults: healing, calm, and in its last `min` the last looks and the checks. */
+/** The time reserved after the faults for healing and calm. Its last `min` ms are for the final reads and checks. */
 const AFTER_MS = { share: 0.12, min: 4_000, max: 30_000 } as const;
 const LAST_LOOK_MS = 30_000;
-/** Each workload must go on this soon after all is healed. */
+/** Each workload must make progress within this time after the faults are healed. */
 const PROGRESS_MS_MAX = 120_000;
 const PROGRESS_ANSWERS = 5;
 const DISK_MIB = 512;
-/** A node's data grows by about a MiB a minute, and five nodes may each have it three times: live, as a snapshot, and unsynced. */
+/**
+ * A node's data grows by about 1 MiB a minute, and five nodes may each hold three copies (live, snapshot, unsynced).
+ */
 const DISK_MIB_A_MINUTE = 16;
-/** Beyond the time that it was given a run may take so much, for its start, and for all that it waits for once it is healed. */
+/** The time by which a run may overrun `--time`, for startup and for recovery after the faults. */
 const LATE_MS_MAX = 300_000;
-/** What hangs cannot be closed either. */
+/** Closing needs its own limit, because a hung client or node may never close. */
 const CLOSE_MS_MAX = 30_000;
-/** In the directory of the run: what the nodes keep, and say. */
+/** The subdirectory of a run that holds the nodes' data and logs. */
 export const NODES = "nodes";
 
-/** What a run gave, before it is judged. */
+/** The raw results of a run, before they are checked. */
 export interface Recorded {
   readonly dir: string;
   readonly load: Load;
   readonly workloads: readonly Workload[];
-  /** The kinds of fault that were to strike. */
+  /** The kinds of fault that were selected. */
   readonly nemeses: readonly string[];
   readonly faults: readonly StruckFault[];
-  /** While the cluster starts, and while it heals, until every workload goes on: what explains refusals as faults do. */
+  /** The periods of startup and final recovery. Errors in them are excused, as they are during faults. */
   readonly unrest: readonly Trouble[];
   readonly standstills: readonly Standstill[];
-  /** While workloads went. */
+  /** The time for which the workloads ran. */
   readonly loadedMs: number;
   readonly settings: Readonly<Record<string, string>>;
-  /** What is wrong already: no progress, an end that nobody asked for, replicas that differ. */
+  /** The problems found during the run, such as a stall, an unexpected exit or differing replicas. */
   readonly findings: readonly string[];
   readonly hashes: Readonly<Record<string, string>>;
 }
 
-/** Where a run tells how it goes. */
+/** Prints a progress line. */
 export type Tell = (line: string) => void;
 
-/** Starts a cluster and the load, lets the faults happen, heals, and looks at what is left. The cluster is gone then. */
+/** Starts a cluster and the load, injects the faults, heals them, does the final reads, and stops the cluster. */
 export async function record(
   arguments_: RunArguments,
   env: NodeJS.ProcessEnv,
@@ -102,7 +104,7 @@ export async function record(
   let hashes: Readonly<Record<string, string>> = {};
   let faults: StruckFault[] = [];
   const startMs = load.nowMs();
-  // Of a run that is broken off nobody knows what explains what.
+  // If the run is aborted, the whole run counts as unrest, so no client error is reported as unexplained.
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
   try {
@@ -132,11 +134,11 @@ export async function record(
       { start: 0, end: startMs },
       { start: healingMs, end: load.nowMs() },
     ];
-    // In a short run there is time left only when the cluster was there late: that would judge a busy machine.
+    // A short run skips the calm period. Time is left only if startup was slow, which means a busy machine.
     if (planned.length === 0 || afterMs - AFTER_MS.min > GRACE_MS)
       await calm(load, cluster.broken, timeMs - AFTER_MS.min);
     await limit.wait(() => "the clients' last answers", load.rest());
-    // A node that ended by itself does so again: what is left is to judge what clients were told.
+    // A node that exited by itself would exit again, so skip the final reads and only check the history.
     if (cluster.broken.aborted) throw new Error("the cluster is not whole any more");
     for (const workload of workloads) {
       const looked = lastLook(workload, stage);
@@ -153,7 +155,7 @@ export async function record(
     await within(CLOSE_MS_MAX, () => "the nodes to end", cluster.close()).catch(tellIt);
     findings.push(...twoLeaders(join(dir, NODES)));
     if (disk !== null) {
-      // Whoever wants to know why a run failed finds the data where they would be without it.
+      // Copy the data to its usual place, so that a failure can be investigated.
       cluster.emptyDisk();
       cpSync(cluster.processes.dir, join(dir, NODES), { recursive: true });
       disk.remove();
@@ -174,7 +176,7 @@ export async function record(
   };
 }
 
-/** A disk that can be full is a file system of its own; where there can be none, that nemesis is left out, with a word. */
+/** Mounts the small file system that `disk-full` needs. If that fails, the nemesis is skipped with a message. */
 function withSmallDisk(nemeses: readonly string[], timeMs: number, tell: Tell) {
   if (!nemeses.includes(diskFull.name)) return { nemeses, disk: null };
   const disk = mountSmallFileSystem(DISK_MIB + DISK_MIB_A_MINUTE * Math.floor(timeMs / 60_000));
@@ -183,7 +185,7 @@ function withSmallDisk(nemeses: readonly string[], timeMs: number, tell: Tell) {
   return { nemeses: nemeses.filter((name) => name !== diskFull.name), disk: null };
 }
 
-/** The disks that lose power take a library of their own; where there is none, that nemesis is left out, with a word. */
+/** Compiles the shim that `power-loss` needs. If that fails, the nemesis is skipped with a message. */
 function withPowerLoss(nemeses: readonly string[], dir: string, tell: Tell) {
   if (!nemeses.includes(powerLoss.name)) return { nemeses, shim: null };
   const shim = join(dir, "power-loss.so");
@@ -224,7 +226,7 @@ async function progress(load: Load, workloads: readonly Workload[], broken: Abor
   );
 }
 
-/** The load goes on for what is left of the time, unless all of that is grace: behind it a healthy cluster refuses nothing. */
+/** Runs the load without faults for the remaining time, unless all of it would fall within the grace period. */
 async function calm(load: Load, broken: AbortSignal, untilMs: number): Promise<void> {
   const leftMs = untilMs - load.nowMs();
   if (leftMs <= GRACE_MS) return;

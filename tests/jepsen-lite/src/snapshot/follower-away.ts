@@ -10,14 +10,14 @@ import type { Stretch } from "./put-load.js";
 
 export interface FollowerAwayOptions {
   readonly puts: number;
-  /** How often the follower is killed while it takes in or installs a snapshot. */
+  /** The number of times the follower is killed while it receives or installs a snapshot. */
   readonly kills: number;
-  /** What the log keeps: below `puts`, or no snapshot is needed. */
+  /** The number of log entries retained. It must be below `puts`, or no snapshot is needed. */
   readonly logKeepEntries: number;
   readonly snapshotBytesPerSecond: number;
-  /** Puts a second while the follower comes back, at most: by default half of the best rate. */
+  /** The maximum puts per second while the follower catches up. The default is half of the peak rate. */
   readonly paceMax?: number;
-  /** How long latencies are measured before it goes away, and before it comes back. 0: they are not measured. */
+  /** The duration of each baseline latency measurement, or 0 to skip them. */
   readonly calmSeconds: number;
   readonly log: (line: string) => void;
   readonly env?: NodeJS.ProcessEnv;
@@ -29,27 +29,27 @@ export interface FollowerAwayVerdict {
   readonly missing: readonly string[];
   readonly equal: boolean;
   readonly hashes: Readonly<Record<string, string>>;
-  /** Snapshots that were installed by lives of the follower that could be asked. */
+  /** The number of snapshots that the follower has installed since its last start. */
   readonly installed: number;
   readonly killedWhile: Readonly<Record<string, number>>;
-  /** With all three there. */
+  /** The latencies with all three nodes up. */
   readonly before: Stretch;
-  /** While it is away, right before it comes back. */
+  /** The latencies just before the follower returns. */
   readonly whileAway: Stretch;
   readonly during: Stretch;
 }
 
-/** What was queued up at full speed drains before latencies count. */
+/** The time allowed for the full-speed backlog to drain before latencies are measured. */
 const SETTLE_MS = 2_000;
-/** Looking is work for the nodes too. */
+/** Polling is infrequent because it also loads the nodes. */
 const LOOK_EVERY_MS = 250;
-/** Puts while the follower is killed, as a part of those while it comes back: each of its lives sends everything again, which is to stay possible. */
+/** The load is slower during the kills, because every restart transfers the whole snapshot again. */
 const KILLS_PACE_PART = 0.25;
 const MOMENTS: readonly Moment[] = ["receiving", "whole", "installed"];
 
 /**
- * A follower is stopped for longer than the log reaches, and comes back through a snapshot while clients go on at half of the
- * best rate. Then it goes away again, and is killed with SIGKILL several times in the middle of that, while they go on more slowly (S10).
+ * Stops a follower until the log is compacted past it, and lets it catch up from a snapshot under load. Then it repeats
+ * this while killing the follower at different stages of the snapshot transfer (S10).
  */
 export async function followerAway(options: FollowerAwayOptions): Promise<FollowerAwayVerdict> {
   const { calmSeconds, kills, log, logKeepEntries, puts } = options;
@@ -112,7 +112,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
       log(
         `kill ${kill + 1}: ${away} is killed when it is ${was}, ${load.acknowledged} puts are acknowledged`,
       );
-      // The snapshot is installed, or about to be: it stays away until the paced load has taken the log past it again.
+      // The snapshot is (almost) installed, so keep the follower down until it needs another one.
       if (was !== "receiving") await untilCut(nodes, away, (await nodes.leader()).lastIndex);
     }
     if (kills > 0) {
@@ -145,7 +145,7 @@ export async function followerAway(options: FollowerAwayOptions): Promise<Follow
   }
 }
 
-/** Waits until the follower has installed a snapshot in this life, and has nearly what the leader has. */
+/** Waits until the follower has installed a snapshot since its last start, and has nearly caught up. */
 async function untilBack(nodes: NodeProcesses, away: string, logKeepEntries: number): Promise<void> {
   const leader = (await nodes.leader()).name;
   await until(
@@ -159,7 +159,7 @@ async function untilBack(nodes: NodeProcesses, away: string, logKeepEntries: num
   );
 }
 
-/** Starts the follower, and kills it when the moment has come. Returns the one that it was. */
+/** Starts the follower and kills it at `moment`. Returns the stage that it had actually reached. */
 async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Promise<Moment> {
   const endpoint = nodes.endpoint(name);
   const directory = join(nodes.dataDir(name), "groups", "1");
@@ -176,11 +176,11 @@ async function killedAt(nodes: NodeProcesses, name: string, moment: Moment): Pro
     { limitMs: 120_000, everyMs: 20 },
   );
   await nodes.kill(name);
-  // On a busy machine the kill can come late.
+  // On a busy machine the kill may arrive at a later stage.
   return momentSince(before, directory);
 }
 
-/** Waits until no log reaches back to `lastIndex`, so that only a snapshot helps the node that is away. */
+/** Waits until the other nodes have compacted `lastIndex`, so that the absent node needs a snapshot. */
 async function untilCut(
   nodes: NodeProcesses,
   away: string,

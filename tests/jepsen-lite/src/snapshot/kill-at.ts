@@ -3,19 +3,19 @@ import { join } from "node:path";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 import { fileURLToPath } from "node:url";
 
-/** Where a follower is with a snapshot: its data comes in; all of it is there; it has taken its place. */
+/** The stages of a snapshot on a follower: being received, completely received, and installed. */
 export type Moment = "receiving" | "whole" | "installed";
 
 interface Order {
   readonly moment: Moment;
   readonly pid: number;
-  /** Of the group: where the D file is. */
+  /** The group's directory, which contains the checkpoint file. */
   readonly directory: string;
 }
 
 /**
- * Kills the process with SIGKILL as soon as its snapshot is that far, and tells how far it then was: the moments are
- * milliseconds apart. In a thread of its own, for the same reason.
+ * Kills the process as soon as its snapshot reaches `moment`, and returns the stage actually reached. It polls from a
+ * worker thread, because the stages are only milliseconds apart.
  */
 export function killAt(moment: Moment, pid: number, directory: string): Promise<Moment> {
   const order: Order = { moment, pid, directory };
@@ -29,7 +29,7 @@ export function killAt(moment: Moment, pid: number, directory: string): Promise<
 const LIMIT_MS = 600_000;
 const LOOK_EVERY_MS = 0.2;
 
-/** How far a follower that is down has come with a snapshot, since its store was of the generation `before`. */
+/** Returns the stage that a stopped follower reached, given its store's generation before the snapshot. */
 export function momentSince(before: number, directory: string): Moment {
   if (existsSync(join(directory, "checkpoint.incoming"))) return "whole";
   return generation(directory) === before ? "receiving" : "installed";
@@ -43,7 +43,7 @@ function watchAndKill({ moment, pid, directory }: Order): Moment {
   const incoming = join(directory, "checkpoint.incoming");
   const clock = new Int32Array(new SharedArrayBuffer(4));
   const deadline = performance.now() + LIMIT_MS;
-  // What an earlier life left is settled when this one opens its store.
+  // Wait until the node has cleaned up any incoming snapshot left by its previous run.
   while (existsSync(incoming) && performance.now() < deadline) Atomics.wait(clock, 0, 0, LOOK_EVERY_MS);
   const before = generation(directory);
   for (;;) {

@@ -7,7 +7,6 @@ const VALUE_BYTES = 256;
 const IN_FLIGHT_MAX = 4_096;
 const READS_AT_ONCE = 512;
 
-/** The key and the value of the put with this number. */
 export function keyOf(number: number): string {
   return `n/${number.toString().padStart(9, "0")}`;
 }
@@ -16,7 +15,7 @@ export function valueOf(number: number): string {
   return `${number}`.padEnd(VALUE_BYTES, ".");
 }
 
-/** Latencies of the puts that were acknowledged in one stretch of time, in milliseconds. */
+/** The latencies of the puts acknowledged in one period. */
 export interface Stretch {
   readonly puts: number;
   readonly seconds: number;
@@ -24,7 +23,7 @@ export interface Stretch {
   readonly p99Ms: number;
 }
 
-/** Puts of ever new keys; remembers which of them were acknowledged. */
+/** Puts a sequence of new keys, and records which ones were acknowledged. */
 export class PutLoad {
   readonly #client: Client;
   #issued = 0;
@@ -48,7 +47,7 @@ export class PutLoad {
     return this.#acknowledged.length;
   }
 
-  /** Puts `count` keys as fast as they are taken, so many at a time. Returns how many a second. */
+  /** Puts `count` keys as fast as possible with `atOnce` in flight, and returns the rate per second. */
   async blast(count: number, atOnce: number): Promise<number> {
     const startMs = performance.now();
     const last = this.#issued + count;
@@ -59,7 +58,7 @@ export class PutLoad {
     return (count * 1000) / (performance.now() - startMs);
   }
 
-  /** From now on so many puts a second, whatever the answers; a latency counts from when the put was due. */
+  /** Starts putting at a fixed rate, regardless of the responses. Latency counts from the scheduled time. */
   pace(perSecond: number): void {
     const startMs = performance.now();
     const first = this.#issued;
@@ -71,7 +70,7 @@ export class PutLoad {
     }, TURN_MS);
   }
 
-  /** What was acknowledged since the last call. */
+  /** Returns the latencies since the previous call. */
   stretch(): Stretch {
     const latencies = this.#latencies.sort((a, b) => a - b);
     const nowMs = performance.now();
@@ -87,7 +86,7 @@ export class PutLoad {
     return result;
   }
 
-  /** Ends the pace, and waits for the last answer. */
+  /** Stops the fixed-rate load, and waits for the last response. */
   async rest(): Promise<void> {
     if (this.#timer !== null) clearInterval(this.#timer);
     this.#timer = null;
@@ -99,7 +98,7 @@ export class PutLoad {
     await this.#client.close();
   }
 
-  /** Keys of acknowledged puts that this node itself does not show. */
+  /** Returns the acknowledged keys that this node's own store lacks. */
   async missingOn(endpoint: string): Promise<string[]> {
     const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
     const missing: string[] = [];

@@ -15,20 +15,20 @@ export type Mode = "sync" | "nosync";
 export interface NodeOrder {
   readonly name: string;
   readonly leads: boolean;
-  /** Milliseconds from the end of this node's sync of its log to the reply; negative: it came after, null: none was seen. */
+  /** The time from this node's log sync to the reply. It is negative if the sync was later, and null if none ran. */
   readonly syncedBeforeReplyMs: number | null;
-  /** Writes to, and syncs of, LevelDB's own log. */
+  /** The number of writes to LevelDB's own log. `storeSyncs` counts its syncs. */
   readonly storeWrites: number;
   readonly storeSyncs: number;
 }
 
-/** What one put did on the disks of a cluster, in order. */
+/** The disk activity that one put caused on each node. */
 export interface SyncOrder {
   readonly mode: Mode;
   readonly nodes: readonly NodeOrder[];
-  /** A majority had the entry synced before the reply left the leader. */
+  /** Whether a majority had synced the entry before the leader sent the reply. */
   readonly durableBeforeReply: boolean;
-  /** The store was synced on every node in the mode `sync`, and on none in `nosync`. */
+  /** Whether the store was synced on every node in mode `sync`, and on no node in mode `nosync`. */
   readonly storeAsConfigured: boolean;
 }
 
@@ -44,23 +44,23 @@ const isStoreWrite = (call: SystemCall): boolean => isWrite(call) && isStoreLog(
 
 const isStoreSync = (call: SystemCall): boolean => SYNCS.has(call.name) && isStoreLog(call);
 
-/** One node as it was seen. */
+/** One node's trace. */
 interface Seen {
   readonly calls: readonly SystemCall[];
   readonly syncsWrites: boolean;
 }
 
-/** Where and when the put was asked for. */
 interface Put {
   readonly leader: string;
   readonly endpoint: string;
-  /** Seconds since the epoch, as strace has them. */
+  /** The time of the request in seconds since the epoch, like strace's timestamps. */
   readonly askedAt: number;
 }
 
-/** Watches all nodes of a fresh cluster while one put runs. */
+/** Traces all nodes of a new cluster during one put. */
 export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
-  // What is seen is to belong to the put: the log's idle sealing and checkpoints write too, and a leader that strace holds up is late.
+  // Idle sealing and checkpoints are postponed so that all traced writes belong to the put. The election timeout is
+  // long because strace slows the leader down.
   const cluster = await startCluster({
     ...AS_DEPLOYED,
     nodes: 3,
@@ -77,7 +77,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
     const leader = await cluster.leader();
     const client = await connect({
       endpoints: [cluster.endpoint(leader.name)],
-      // The answer to a ping would pass for that to the put.
+      // Avoid pings, because a pong would be mistaken for the reply to the put.
       silenceTimeoutMs: 60_000,
       timeoutMs: 60_000,
     });
@@ -92,7 +92,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
     );
     const askedAt = Date.now() / 1_000;
     const { revision } = await client.put("key", "value");
-    // A store that syncs is applied as soon as others can read it.
+    // The put counts as applied as soon as it is readable, so also wait for the store's write or sync.
     const isDone = mode === "sync" ? isStoreSync : isStoreWrite;
     await until(
       "every replica has applied the put, and its log and its store have written it",
@@ -118,7 +118,7 @@ export async function checkSyncOrder(mode: Mode): Promise<SyncOrder> {
 function judge(mode: Mode, { leader, endpoint, askedAt }: Put, seen: ReadonlyMap<string, Seen>): SyncOrder {
   const led = seen.get(leader)?.calls ?? [];
   if (!led.some(isLogWrite)) throw new Error("the leader was not seen to write its log");
-  // The followers can be so quick that the reply leaves before the leader's own write begins.
+  // Search from the time of the request, because fast followers can let the reply precede the leader's own write.
   const reply = led.find(
     (call) => SENDS.has(call.name) && call.target.includes(`[${endpoint}->`) && call.startedAt >= askedAt,
   );

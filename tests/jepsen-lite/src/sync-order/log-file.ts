@@ -8,8 +8,8 @@ export const isWrite = ({ name }: SystemCall): boolean => WRITES.has(name);
 export const isLog = (path: string): boolean => /\/wal\/[^/]+\.wal$/.test(path);
 
 /**
- * Whether the process has its log open so that Linux syncs each write to it, as the kernel tells: a write to it is a sync then.
- * @throws it has none open, or some in one way and some in the other.
+ * Returns whether the process opened its log with O_DSYNC, in which case every write is also a sync.
+ * @throws if it has no segment open for writing, or if its segments differ in this flag.
  */
 export function syncsWritesToLog(pid: number): boolean {
   const found = new Set<boolean>();
@@ -19,7 +19,7 @@ export function syncsWritesToLog(pid: number): boolean {
     try {
       target = readlinkSync(at("fd"));
     } catch {
-      // Closed meanwhile.
+      // The descriptor was closed in the meantime.
       continue;
     }
     if (!isLog(target)) continue;
@@ -27,7 +27,7 @@ export function syncsWritesToLog(pid: number): boolean {
       /^flags:\s*(\d+)$/m.exec(readFileSync(at("fdinfo"), "utf8"))?.[1] ?? "0",
       8,
     );
-    // What only reads it syncs nothing.
+    // Read-only descriptors are irrelevant.
     if ((flags & (constants.O_WRONLY | constants.O_RDWR)) === 0) continue;
     found.add((flags & constants.O_DSYNC) !== 0);
   }

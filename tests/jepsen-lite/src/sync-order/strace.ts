@@ -6,32 +6,32 @@ import { until } from "@raftkv/kit";
 
 const CALLS = "openat,pwrite64,write,writev,pwritev,pwritev2,sendto,sendmsg,fsync,fdatasync";
 
-/** One finished system call. Times in seconds since the epoch, all from this machine's clock. */
+/** A completed system call. Times are in seconds since the epoch. */
 export interface SystemCall {
   readonly thread: string;
   readonly name: string;
-  /** As strace shows them. */
+  /** The arguments as strace prints them. */
   readonly args: string;
-  /** What the file descriptor stands for: a path, or a socket with both its ends. */
+  /** The file descriptor's target, which is a path or a socket with both of its addresses. */
   readonly target: string;
   readonly startedAt: number;
   readonly endedAt: number;
   readonly result: number;
 }
 
-/** Why the check cannot run here, or null. */
+/** Returns the reason why strace is unavailable, or null. */
 export function straceMissing(): string | null {
   if (process.platform !== "linux") return `strace is for Linux, this is ${process.platform}`;
   const found = (process.env["PATH"] ?? "").split(delimiter).some((dir) => existsSync(join(dir, "strace")));
   return found ? null : "strace is not installed (Debian: apt-get install strace)";
 }
 
-/** Every thread, with clocks, durations and what file descriptors stand for, without the bytes. */
+/** Traces all threads with timestamps, durations and descriptor targets, but without buffer contents. */
 function straceArgs(calls: string, file: string): string[] {
   return ["-f", "-ttt", "-yy", "-T", "-s", "0", "-e", `trace=${calls}`, "-o", file];
 }
 
-/** Runs a command to its end. Every other call than `calls` is passed over. @throws it ended with another status than 0. */
+/** Runs a command and returns its system calls of the kinds in `calls`. @throws if its exit code is not 0. */
 export async function straceRun(
   command: readonly string[],
   file: string,
@@ -50,7 +50,7 @@ export async function straceRun(
   return parseStrace(readFileSync(file, "utf8"));
 }
 
-/** Watches the system calls of one process and all its threads. */
+/** Traces the system calls of a running process and all its threads. */
 export class Strace {
   readonly #child: ChildProcess;
   readonly #file: string;
@@ -60,7 +60,7 @@ export class Strace {
     this.#file = file;
   }
 
-  /** Resolves once the process is being watched. Every other call than `calls` is passed over, but not for free. */
+  /** Resolves once strace has attached. Only `calls` are recorded, but all system calls become slower. */
   static async attach(pid: number, file: string, calls = CALLS): Promise<Strace> {
     const args = [...straceArgs(calls, file), "-p", String(pid)];
     const child = spawn("strace", args, { stdio: ["ignore", "ignore", "pipe"] });
@@ -77,12 +77,12 @@ export class Strace {
     return new Strace(child, file);
   }
 
-  /** What the process has done so far. */
+  /** Returns the calls traced so far. */
   calls(): SystemCall[] {
     return parseStrace(readFileSync(this.#file, "utf8"));
   }
 
-  /** Lets the process go, and returns what it did meanwhile. */
+  /** Detaches from the process, and returns the calls traced. */
   async detach(): Promise<SystemCall[]> {
     const ended = new Promise((resolve) => this.#child.once("exit", resolve));
     this.#child.kill("SIGINT");
@@ -95,7 +95,7 @@ const WHOLE = /^(\d+) +([\d.]+) (\w+)\((.*)\) += +(-?\d+)\b.* <([\d.]+)>$/;
 const UNFINISHED = /^(\d+) +([\d.]+) (\w+)\((.*) <unfinished \.\.\.>$/;
 const RESUMED = /^(\d+) +([\d.]+) <\.\.\. (\w+) resumed>(.*)\) += +(-?\d+)\b.* <([\d.]+)>$/;
 
-/** Reads strace's text; a call that another thread interrupted stands in two lines. */
+/** Parses strace's output, in which a call interrupted by another thread is split over two lines. */
 export function parseStrace(text: string): SystemCall[] {
   const calls: SystemCall[] = [];
   const open = new Map<
@@ -144,7 +144,7 @@ export function parseStrace(text: string): SystemCall[] {
   return calls.sort((a, b) => a.startedAt - b.startedAt);
 }
 
-/** `23</data/wal/1.wal>, …` -> `/data/wal/1.wal`; sockets have arrows inside, so it is the last bracket of the first argument. */
+/** Extracts `/data/wal/1.wal` from `23</data/wal/1.wal>, …`. A socket's target may itself contain `>`. */
 function targetOf(args: string): string {
   const match = /^\d+<(.*?)>(?:,|$)/.exec(args);
   return match?.[1] ?? "";

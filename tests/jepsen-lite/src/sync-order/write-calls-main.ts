@@ -1,4 +1,4 @@
-// Run under strace: makes every write call of a store so many times, in both modes, each in a directory DIR/MODE/CALL of its own.
+// This program runs under strace. It repeats each write call in both modes, on a separate store in DIR/MODE/CALL.
 import { join } from "node:path";
 import { Store } from "@raftkv/store";
 import { CALLS, CALLS_EACH, MODES } from "./write-calls.js";
@@ -9,7 +9,7 @@ const VALUE = Buffer.alloc(64, "v");
 const keyOf = (number: number): Buffer => Buffer.from(`${number}/key`);
 const prefixOf = (number: number): Buffer => Buffer.from(`${number}/`);
 
-/** One call; `number` counts from 1 and is the index of the entry, where it comes out of a log. */
+/** Makes one call. `number` starts at 1, and serves as the log index for the Raft calls. */
 async function call(store: Store, kind: WriteCall, number: number): Promise<void> {
   switch (kind) {
     case "applyMutations":
@@ -35,7 +35,7 @@ const numbers = Array.from({ length: CALLS_EACH }, (_, i) => i + 1);
 for (const mode of MODES) {
   for (const kind of CALLS) {
     const store = await Store.open(join(dir, mode, kind), { mode });
-    // What the deletes find: one direct write, in each store, and so one in each count.
+    // Write the keys that the deletes will remove. This one direct write is part of every expected count.
     await store.applyMutations(numbers.map((n) => ({ kind: "put", key: keyOf(n), value: VALUE })));
     if (kind.endsWith("Raft")) store.attachGroup({ smallState: () => new Map() });
     for (const number of numbers) await call(store, kind, number);

@@ -13,13 +13,13 @@ export const CALLS = [
 ] as const;
 export type WriteCall = (typeof CALLS)[number];
 
-/** How often each call is made; more than once, so that a sync too few or too many for each shows as such. */
+/** Each call is repeated, so that a per-call difference in syncs stands out from a one-time difference. */
 export const CALLS_EACH = 10;
 
-/** A direct write syncs its batch; the checkpoint that ends it syncs the barrier behind the memtable (S2, S6). Latest versions are in tables, not there. */
+/** A direct write syncs LevelDB's log twice: for its batch, and for the barrier of its checkpoint (S2, S6). */
 const SYNCS_OF_DIRECT = 2;
 
-/** The syncs of LevelDB's own log that one kind of call cost. */
+/** The number of syncs of LevelDB's own log that one kind of call caused. */
 export interface CallSyncs {
   readonly mode: (typeof MODES)[number];
   readonly call: WriteCall;
@@ -27,14 +27,14 @@ export interface CallSyncs {
   readonly expected: number;
 }
 
-/** What the `sync` options that the store gives LevelDB come to: a synced batch is one sync of its log. */
+/** Returns the expected count, given that each synced batch syncs LevelDB's log once. */
 function expectedSyncs(mode: string, call: WriteCall): number {
   const each = call.endsWith("Raft") ? (mode === "sync" ? 1 : 0) : SYNCS_OF_DIRECT;
-  // The direct write that fills the store comes before.
+  // The first term is the direct write that fills the store.
   return SYNCS_OF_DIRECT + CALLS_EACH * each;
 }
 
-/** Counts what the four write calls of a real store sync in each mode, seen from outside (S6). */
+/** Uses strace to count the syncs of a store's four write calls in each mode (S6). */
 export async function checkWriteCalls(): Promise<CallSyncs[]> {
   const dir = mkdtempSync(join(tmpdir(), "raftkv-write-calls-"));
   try {

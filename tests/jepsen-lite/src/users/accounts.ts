@@ -4,10 +4,10 @@ import type { Client } from "@raftkv/client";
 export const ROOT = { user: "root", password: randomBytes(12).toString("hex") };
 export const APP = { user: "app", password: randomBytes(12).toString("hex") };
 export const APP_KEYS = { prefix: "app/" };
-/** No request of these checks is to fail for a busy machine. */
+/** The timeout is long so that no request fails just because the machine is busy. */
 export const TIMEOUT_MS = 120_000;
 
-/** Adds root, and `app` with a role of that name, and turns authentication on. */
+/** Adds the users `root` and `app` and the role `app`, and enables authentication. */
 export async function enableAuth({ auth }: Client): Promise<void> {
   await auth.addUser(ROOT.user, ROOT.password);
   await auth.grant(ROOT.user, "root");

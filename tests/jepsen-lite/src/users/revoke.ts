@@ -7,16 +7,16 @@ import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { APP, APP_KEYS, ROOT, TIMEOUT_MS, codeOf, enableAuth } from "./accounts.js";
 
 const CLIENTS = 64;
-/** So many writes of each client are acknowledged before the change, and so many refused after it. */
+/** Each client has at least this many writes acknowledged before the revocation, and this many rejected after it. */
 const WRITES = 5;
 const KILLS = ["no leader is killed", "the leader is killed at the change", "the leader is killed behind it"];
 
-/** One client that writes ever new keys and watches them, until it has been refused often enough. */
+/** A client that puts new keys and watches them, until `WRITES` of its puts have failed. */
 class Member {
   readonly acknowledged: string[] = [];
   readonly watched: number[] = [];
   readonly writing: Promise<void>;
-  /** Resolves with the code that ended the watch. */
+  /** Resolves with the error code that ended the watch. */
   readonly watching: Promise<string>;
   readonly prefix: string;
   failure: string | null = null;
@@ -33,7 +33,7 @@ class Member {
       const code = await client.put(key, "").then(() => null, codeOf);
       if (code === null) this.acknowledged.push(key);
       else refused += 1;
-      // The outcome of a write that the killed leader had is unknown.
+      // A write that was in flight at the killed leader has an unknown outcome.
       if (code !== null && code !== "PERMISSION_DENIED" && code !== "OUTCOME_UNKNOWN") this.failure ??= code;
     }
   }
@@ -65,7 +65,7 @@ async function round(
   const marking = root.put("mark", "");
   if (at === 2) await nodes.kill(leader);
   const { revision: mark } = await marking;
-  // Each watch would have an event now.
+  // Any watch that is still open would receive this event.
   await Promise.all(members.map((member) => root.put(`${member.prefix}by-root`, "")));
   await Promise.all(members.map(({ writing }) => writing));
   const { entries } = await root.getRange({ prefix });
@@ -92,7 +92,7 @@ async function round(
   return `${KILLS[at]}: ${entries.length - CLIENTS} writes before the change, no write and no event behind it`;
 }
 
-/** A permission is taken away while clients write and watch. */
+/** Revokes a permission while clients write and watch. */
 export async function checkRevoke(log: (line: string) => void): Promise<void> {
   const nodes = await startCluster({
     ...AS_DEPLOYED,

@@ -12,7 +12,7 @@ import { APP, ROOT } from "./accounts.js";
 
 const WRONG = `wrong-${APP.password.slice(0, 12)}`;
 const RESET = `reset-${ROOT.password.slice(0, 12)}`;
-/** The salt and the digest of a hash, as the log has them. */
+/** Matches the salt and the digest of a password hash, as stored in the log. */
 const HASH = /scrypt\$[^$]*\$([\w+/-]{16,})\$([\w+/-]{16,})/g;
 
 function hashesIn(folder: string): string[] {
@@ -21,7 +21,7 @@ function hashesIn(folder: string): string[] {
   return texts.flatMap((text) => [...text.matchAll(HASH)].flatMap((match) => match.slice(1)));
 }
 
-/** Uses passwords in every way, also wrongly, and searches all that was printed, logged or could be listed for them and their hashes. */
+/** Uses correct and wrong passwords in every way, then checks that no output or log contains a password or hash. */
 export async function checkSecrets(log: (line: string) => void): Promise<void> {
   const nodes: NodeProcesses = await planCluster({
     ...AS_DEPLOYED,
@@ -93,7 +93,7 @@ export async function checkSecrets(log: (line: string) => void): Promise<void> {
   }
 }
 
-/** Returns the arguments and the variables of a command that is logged in, as `ps` would show them. */
+/** Returns the arguments and environment of a logged-in command, as `ps` would show them. */
 async function processList(env: Record<string, string>): Promise<string> {
   const child = spawn(process.execPath, [RAFTKV, "kv", "watch", "a", "--from-revision", "1"], { env });
   try {

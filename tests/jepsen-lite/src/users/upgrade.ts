@@ -10,7 +10,7 @@ import { APP, APP_KEYS, ROOT, TIMEOUT_MS, codeOf, enableAuth } from "./accounts.
 
 const WRITERS = 8;
 
-/** Clients with a login connect to released nodes, which are then upgraded one by one and have authentication turned on. */
+/** Upgrades a released cluster node by node and enables authentication, while clients with logins keep writing. */
 export async function checkUpgrade(log: (line: string) => void): Promise<void> {
   const released = await releasedBuild(RELEASES[0]);
   const nodes = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: LIGHT_NODES });
@@ -43,7 +43,7 @@ export async function checkUpgrade(log: (line: string) => void): Promise<void> {
       nodes.spawn(name);
       await nodes.ready(name);
     }
-    // The leader takes up the new format a moment after it has heard from the last member.
+    // The leader switches to the new log format shortly after it hears from the last upgraded member.
     const isUpgraded = (): Promise<true | null> =>
       root.auth.addRole("first").then(
         () => true,

@@ -4,9 +4,9 @@ import { until } from "@raftkv/kit";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 
 export interface WatchedOptions {
-  /** Each with a watch of its own. */
+  /** The number of keys, each of which has its own watch. */
   readonly keys: number;
-  /** Watches on the prefix of all of them. */
+  /** The number of watches on the prefix that covers all keys. */
   readonly readers: number;
   readonly log: (line: string) => void;
 }
@@ -14,12 +14,12 @@ export interface WatchedOptions {
 export interface WatchedVerdict {
   readonly puts: number;
   readonly events: number;
-  /** What was compacted, and was there to be compacted. */
+  /** The revision up to which the history was compacted. */
   readonly floor: number;
   readonly wrong: readonly string[];
 }
 
-/** What a watch has told, in its order. */
+/** The revisions that one watch has delivered, in order. */
 interface Seen {
   readonly watch: Watch<string>;
   readonly name: string;
@@ -29,13 +29,13 @@ interface Seen {
 
 const PREFIX = "w/";
 const PUTS_AT_ONCE = 256;
-/** The nodes need this: progress is told soon enough for an idle watch to be past what is compacted next. */
+/** Frequent progress notifications let idle watches advance past a revision before it is compacted. */
 export const WATCHED_ENV = { RAFTKV_WATCH_PROGRESS_MS: "500" } as const;
 const PATIENT = { limitMs: 240_000 };
 
 /**
- * Every key is put, every second one again while the leader is killed, what they all have seen is compacted, the next leader is
- * killed, and every key is put once more. Each watch must see each event once, in the order of the revisions that the puts were answered with (F6).
+ * Puts keys across two leader kills and a compaction. Each watch must see each event exactly once, in the order of the
+ * puts' revisions (F6).
  */
 export async function watchOverChanges(
   nodes: NodeProcesses,
@@ -102,7 +102,7 @@ function contradictions({ error, name, revisions }: Seen, wanted: readonly numbe
   return [`the watch on ${name} saw ${revisions.length} events, not ${wanted.length}; they part at ${at}`];
 }
 
-/** Puts each key once, and notes the revision that it was answered with. */
+/** Puts each key once, and records the revision of the response. */
 async function putAll(
   writer: Client,
   names: readonly string[],

@@ -1,4 +1,4 @@
-// What Go programs do with etcd's own client. See ../main.ts for how it is run.
+// This program exercises etcd's official Go client. See ../main.ts for how it is run.
 package main
 
 import (
@@ -80,7 +80,7 @@ func leases(c *clientv3.Client) {
 	fmt.Println("expired:", (<-c.Watch(ctx, "lease/b", clientv3.WithRev(put.Header.Revision+1))).Events[0].Type)
 }
 
-// Each worker adds to one counter under a mutex, and to another in a software transaction.
+// Each worker increments one counter under a mutex, and another in an STM transaction.
 func counters(c *clientv3.Client) {
 	next := func(text string) string {
 		number, _ := strconv.Atoi(text)
@@ -130,7 +130,7 @@ func election(c *clientv3.Client) {
 	fmt.Println("the old leader proclaims:", one.Proclaim(ctx, "late"))
 }
 
-// The watch and the lock's session begin at the leader, so both must move to another member.
+// The watch and the lock's session start on the leader, so both must move to another member.
 func failover() {
 	c, survivor := connect(endpoints[0]), connect(endpoints[2])
 	mutex := concurrency.NewMutex(session(c), "held")

@@ -1,4 +1,4 @@
-// What Node.js programs do with the npm package etcd3. See ../main.ts for how it is run.
+// This program exercises the npm package etcd3. See ../main.ts for how it is run.
 const events = require("node:events");
 const { Etcd3 } = require("etcd3");
 
@@ -83,7 +83,7 @@ async function main() {
   for (const part of [keys, leases, locks, election]) await part(client);
   say("members", (await client.cluster.memberList({})).members.length);
   await failover(new Etcd3({ hosts }));
-  // The clients would go on dialling the member that was killed.
+  // Exit explicitly, because the clients would keep dialling the killed member.
   process.stdout.write("", () => process.exit(0));
 }
 

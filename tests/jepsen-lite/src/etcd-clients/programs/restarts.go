@@ -1,5 +1,5 @@
-// Watches or writes with etcd's own client while ../restarts.ts kills and stops members.
-// It answers each line on its standard input with one line of JSON: what has happened since the last one.
+// This program watches or writes with etcd's Go client while ../restarts.ts kills and stops members.
+// For each line on its standard input, it prints one line of JSON with the results since the previous line.
 package main
 
 import (
@@ -40,7 +40,7 @@ func put(client *clientv3.Client, key, value string) (*clientv3.PutResponse, err
 	return client.Put(ctx, key, value)
 }
 
-// Each watch has a client of its own, since those of one client share a stream. It requires a leader, as those of Kubernetes do.
+// Each watch has its own client, as watches of one client share a stream. Like Kubernetes, it requires a leader.
 func watches() func() report {
 	writer := connect()
 	open := func(client *clientv3.Client) clientv3.WatchChan {
@@ -89,7 +89,7 @@ func awaitMark(changes clientv3.WatchChan, mark string) string {
 	}
 }
 
-// A report waits until every member has answered puts, so the next stop meets writes under way.
+// A report waits until every member has answered puts, so that the next stop hits writes in flight.
 func puts() func() report {
 	client := connect()
 	var mutex sync.Mutex

@@ -1,4 +1,4 @@
-"""What Python programs do with the package etcd3. See ../main.ts for how it is run."""
+"""Exercises the Python package etcd3. See ../main.ts for how it is run."""
 import sys
 import threading
 
@@ -15,7 +15,7 @@ def describe(event):
 
 
 endpoints = sys.argv[1].split(",")
-# This client knows one member. The last one is a follower, and survives.
+# This client supports only one endpoint. The last one is a follower, so it survives the kill.
 client = connect(endpoints[-1])
 
 for name in "cab":

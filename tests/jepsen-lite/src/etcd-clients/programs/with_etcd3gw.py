@@ -1,4 +1,4 @@
-"""What OpenStack's programs do with etcd3gw, through the JSON gateway. See ../main.ts for how it is run."""
+"""Exercises OpenStack's etcd3gw, which uses the JSON gateway. See ../main.ts for how it is run."""
 import os
 import sys
 
@@ -10,7 +10,7 @@ def describe(event):
     return event.get("type", "PUT"), event["kv"]["key"], event["kv"].get("value")
 
 
-# This client knows one member. The last one is a follower, and survives.
+# This client supports only one endpoint. The last one is a follower, so it survives the kill.
 host, port = sys.argv[1].split(",")[-1].split(":")
 client = etcd3gw.client(host=host, port=int(port), api_path=None)
 print("found the API at:", client.api_path)
@@ -51,5 +51,5 @@ for _ in range(3):
 cancel()
 print("still held:", lock.is_acquired(), lock.refresh(), lock.release())
 print("after the release:", client.lock("lock").acquire())
-# The threads of watches may still wait for their sockets.
+# Exit immediately, because watch threads may still be blocked on their sockets.
 os._exit(0)

@@ -1,4 +1,4 @@
-"""What two Patroni nodes do with their class for etcd, without PostgreSQL. See ../main.ts for how it is run."""
+"""Simulates two Patroni nodes through Patroni's etcd class, without PostgreSQL. See ../main.ts for how it is run."""
 import json
 import os
 import sys
@@ -15,7 +15,7 @@ def node(name):
 
 
 def seen(dcs, holds):
-    """Patroni reads from a cache that a watch fills, so a change shows a moment later."""
+    """Patroni reads from a cache that a watch fills, so a change becomes visible after a delay."""
     deadline = time.monotonic() + 60
     while not holds(cluster := dcs.get_cluster()):
         if time.monotonic() > deadline:
@@ -54,12 +54,12 @@ seen(two, lambda it: not leader_of(it))
 print("race:", bool(two.attempt_to_acquire_leader()))
 print("the old primary sees:", leader_of(seen(one, lambda it: leader_of(it) == "two")))
 
-# The new primary takes a short lease and falls silent.
+# The new primary takes a short lease and then stops renewing it.
 two.set_ttl(5)
 two.refresh_lease()
 print("short lease:", bool(two.take_leader()))
 seen(one, lambda it: not leader_of(it))
 print("failover:", bool(one.attempt_to_acquire_leader()))
 print("remove:", bool(one.delete_cluster()))
-# Patroni's threads never end.
+# Exit immediately, because Patroni's threads never stop.
 os._exit(0)

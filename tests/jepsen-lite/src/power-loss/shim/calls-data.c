@@ -1,4 +1,4 @@
-/* The calls that change bytes, and those that make them durable. */
+/* Wrappers for the calls that write or sync file data. */
 #include "shim.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #define APPENDS(fd) ((RAW(SYS_fcntl, (fd), F_GETFL) & O_APPEND) != 0)
-/* Each write through it is durable when it returns. */
+/* Whether each write through the descriptor is durable when it returns. */
 #define SYNCS(fd) ((RAW(SYS_fcntl, (fd), F_GETFL) & O_DSYNC) != 0)
 
-/* Where a write without an offset of its own goes. */
+/* Returns the offset at which a plain write() would land. */
 static uint64_t own_offset(int fd, const struct stat *status) {
   if (APPENDS(fd)) return (uint64_t)status->st_size;
   long at = RAW(SYS_lseek, fd, 0, SEEK_CUR);
@@ -23,16 +23,16 @@ static uint64_t total(const struct iovec *parts, int count) {
   return bytes;
 }
 
-/* Notes the change, then carries it out, with nobody between unless it is synced. `offset` is negative where the descriptor's own counts. */
+/* Journals a write and then performs it under the lock. A negative `offset` means the descriptor's position. */
 static ssize_t change(int fd, int64_t offset, uint64_t bytes, long number, const long *arguments) {
   struct stat status;
   if (!is_watched_file(fd, &status)) return raw_call(number, arguments);
   lock_shadow();
   if (fstat(fd, &status) != 0) refuse("a file without a size", "");
-  // Linux writes at the end of what was opened to append to, whatever the offset.
+  // With O_APPEND, Linux writes at the end of the file regardless of the offset.
   uint64_t at = offset < 0 || APPENDS(fd) ? own_offset(fd, &status) : (uint64_t)offset;
   int syncs = SYNCS(fd);
-  // Linux syncs the bytes of the write, and nothing of what was written before.
+  // O_DSYNC syncs only this write's bytes, and the journal cannot represent earlier bytes that stay unsynced.
   if (syncs && journal_mark(DATA, status.st_ino).bytes > 0) refuse("a synchronous write behind one that was not synced", "");
   note_change(fd, status.st_ino, at, bytes);
   if (!syncs) {
@@ -40,7 +40,7 @@ static ssize_t change(int fd, int64_t offset, uint64_t bytes, long number, const
     unlock_shadow();
     return result;
   }
-  // Others go on while the disk works, and may lose their power there.
+  // Release the lock during a synchronous write, so that other threads continue while the disk works.
   struct mark noted = journal_mark(DATA, status.st_ino);
   unlock_shadow();
   ssize_t result = raw_call(number, arguments);

@@ -1,4 +1,4 @@
-/* The calls that change names: opening among them, since it creates and empties files. */
+/* Wrappers for the calls that change directories. They include open(), which can create or truncate a file. */
 #include "shim.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +11,7 @@ static int create_file(struct place *place, int flags, mode_t mode) {
   int fd = (int)RAW(SYS_openat, place->directory, (long)place->name, flags, mode);
   struct stat status;
   if (fd < 0) note_cancelled(place, at);
-  // What another file of this number left unsynced went with its last name.
+  // The inode number may be reused, so discard any journal left by a deleted file.
   else if (fstat(fd, &status) == 0) forget_data(status.st_ino);
   return fd;
 }
@@ -36,7 +36,7 @@ static int open_at(int at, const char *path, int flags, mode_t mode) {
     return fd;
   }
   if (!enter_place(at, path, &place)) return (int)RAW(SYS_openat, at, (long)path, flags, mode);
-  // Of O_SYNC, which O_DSYNC is a part of, the rest is metadata, which is not followed.
+  // O_SYNC is O_DSYNC plus a metadata sync, which the shim does not track.
   if ((flags & O_SYNC) == O_SYNC) refuse("a file that is opened to be written synchronously, with its metadata", path);
   lock_shadow();
   struct stat status;
@@ -66,7 +66,7 @@ int openat(int at, const char *path, int flags, ...) { MODE(flags, mode) return 
 int openat64(int at, const char *path, int flags, ...) { MODE(flags, mode) return open_at(at, path, flags, mode); }
 int creat(const char *path, mode_t mode) { return open_at(AT_FDCWD, path, O_WRONLY | O_CREAT | O_TRUNC, mode); }
 int creat64(const char *path, mode_t mode) { return creat(path, mode); }
-/* What a compiler that fortifies makes of an open without a mode. */
+/* With _FORTIFY_SOURCE, an open() without a mode compiles to these functions. */
 int __open_2(const char *path, int flags) { return open_at(AT_FDCWD, path, flags, 0); }
 int __open64_2(const char *path, int flags) { return open_at(AT_FDCWD, path, flags, 0); }
 int __openat_2(int at, const char *path, int flags) { return open_at(at, path, flags, 0); }

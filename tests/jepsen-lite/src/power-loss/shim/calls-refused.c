@@ -1,4 +1,4 @@
-/* Calls that change what is watched in ways that are not followed: the process ends, and says why. */
+/* Calls that the shim cannot track. If one touches the watched directory, the process exits with a message. */
 #include "shim.h"
 #include <dlfcn.h>
 #include <errno.h>
@@ -59,7 +59,7 @@ int ioctl(int fd, unsigned long request, ...) {
   return (int)RAW(SYS_ioctl, fd, (long)request, argument);
 }
 
-/* A sync of everything: it cannot be told here what there is to be synced. */
+/* The shim cannot determine which files a global sync covers. */
 void sync(void) { refuse("sync", "all file systems"); }
 int syncfs(int fd) {
   struct stat status;
@@ -101,7 +101,7 @@ TEMPORARY(int, mkstemps, (char *template, int suffix), (template, suffix))
 TEMPORARY(int, mkstemps64, (char *template, int suffix), (template, suffix))
 TEMPORARY(char *, mkdtemp, (char *template), (template))
 
-/* System calls that a program makes by their numbers. Node.js does so for a few that an old C library lacks. */
+/* Checks calls made through syscall(), which Node.js uses for a few that older C libraries lack. */
 static void refuse_numbered(long number, const long *a) {
   switch (number) {
     case SYS_copy_file_range: refuse_file("copy_file_range", (int)a[2]); return;
@@ -125,7 +125,7 @@ long syscall(long number, ...) {
   for (int i = 0; i < 6; i += 1) a[i] = va_arg(rest, long);
   va_end(rest);
 #ifdef SYS_io_uring_setup
-  // Writes that a ring carries out pass by no wrapper. Without a ring a program uses calls.
+  // Writes through io_uring would bypass the wrappers. Without it, programs fall back to ordinary calls.
   if (number == SYS_io_uring_setup) {
     errno = ENOSYS;
     return -1;

@@ -1,6 +1,6 @@
 /*
- * Streams. The C library writes their buffers past every wrapper, so a stream over a watched file is made of functions of our own, which
- * go through them. (LevelDB writes all of its files so.)
+ * The C library flushes stdio streams without calling the wrappers, so a stream on a watched file is built from custom
+ * functions that do call them. LevelDB writes all of its files through stdio.
  */
 #include "shim.h"
 #include <dlfcn.h>
@@ -28,7 +28,7 @@ static ssize_t write_stream(void *cookie, const char *bytes, size_t count) {
   size_t done = 0;
   while (done < count) {
     ssize_t written = write(((struct stream *)cookie)->fd, bytes + done, count - done);
-    // Nothing at all is how such a function reports a failure; errno says which.
+    // A custom stream reports failure by returning a short count, with the cause in errno.
     if (written <= 0) return (ssize_t)done;
     done += (size_t)written;
   }

@@ -1,4 +1,4 @@
-/* The bytes and sizes of files: before each change, what it takes to undo it. */
+/* The undo journal for file contents and sizes. A record is written before each change. */
 #include "shim.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Reads through another descriptor where this one is for writing only. */
+/* Reads the bytes about to be overwritten, through a second descriptor if `fd` is write-only. */
 static void read_before(int fd, char *target, uint64_t offset, uint64_t count) {
   int reading = fd;
   if ((RAW(SYS_fcntl, fd, F_GETFL) & O_ACCMODE) == O_WRONLY) {
@@ -66,7 +66,7 @@ void forget_data(ino_t inode) {
   RAW(SYS_unlinkat, shadow_fd, (long)path, 0);
 }
 
-/* What was noted before a sync began is durable, since it has succeeded; what came meanwhile is not. */
+/* After a successful sync, marks the changes journaled before it began as durable. Later changes stay unsynced. */
 void settle_data(ino_t inode, struct mark before) {
   lock_shadow();
   struct mark after = journal_mark(DATA, inode);

@@ -1,4 +1,4 @@
-/* Directories: before each change of a name, what it takes to undo it. What is removed is kept until that is durable. */
+/* The undo journal for directories. A removed file is kept until its removal is durable. */
 #include "shim.h"
 #include <dirent.h>
 #include <errno.h>
@@ -13,7 +13,7 @@ static void kept_path(char *path, ino_t directory, uint64_t at) {
 
 static void discard_kept(ino_t directory, uint64_t at);
 
-/* The place that the next record gets. */
+/* Returns the journal offset of the next record. */
 static uint64_t next_place(ino_t directory) {
   uint64_t bytes = journal_mark(NAMES, directory).bytes;
   return bytes == 0 ? sizeof(struct journal_head) : bytes;
@@ -32,7 +32,7 @@ uint64_t note_names(struct place *place, enum names_kind kind, const char *name,
   if (new_name == NULL) new_name = "";
   record.new_name_bytes = (uint32_t)strlen(new_name);
   if (kept != NULL) {
-    // First the second name, then the record that speaks of it: a process that is killed between leaves one too many.
+    // Create the hard link before the record that refers to it, so that a kill in between only leaves a spare link.
     char path[64];
     kept_path(path, place->inode, next_place(place->inode));
     RAW(SYS_unlinkat, shadow_fd, (long)path, 0);
@@ -91,7 +91,7 @@ static void discard_kept(ino_t directory, uint64_t at) {
   kept_path(path, directory, at);
   if (fstatat(shadow_fd, path, &status, AT_SYMLINK_NOFOLLOW) != 0) return;
   if (S_ISDIR(status.st_mode)) {
-    // What was removed in it, and was not durable there, goes with it.
+    // Also discard the files that were kept for this directory's unsynced removals.
     char journal[64];
     journal_path(journal, NAMES, status.st_ino);
     discard_kept_of(journal, status.st_ino);
@@ -117,7 +117,7 @@ int sync_names(int fd, ino_t inode, long call) {
       char done[72];
       journal_path(journal, NAMES, inode);
       sprintf(done, "%s.done", journal);
-      // One step makes it durable; what is left to do after it, the restoration does as well.
+      // This single rename marks the changes as durable. If a kill interrupts the cleanup, the next cut finishes it.
       RAW(SYS_renameat, shadow_fd, (long)journal, shadow_fd, (long)done);
       discard_kept_of(done, inode);
       RAW(SYS_unlinkat, shadow_fd, (long)done, 0);
@@ -137,7 +137,7 @@ void keep_aside(struct place *place) {
   char path[NAME_MAX + 16];
   snprintf(path, sizeof path, "aside/%s", place->name);
   RAW(SYS_unlinkat, shadow_fd, (long)path, 0);
-  // A copy, since a file that has another name may be written again, as a recycled segment of the log is.
+  // Copy rather than link, because the file may be rewritten under another name, like a recycled log segment.
   long from = RAW(SYS_openat, place->directory, (long)place->name, O_RDONLY | O_CLOEXEC);
   long to = RAW(SYS_openat, shadow_fd, (long)path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   long copied = from < 0 || to < 0 ? -1 : 1;

@@ -1,4 +1,4 @@
-/* Which files and directories are watched. */
+/* Determines which files and directories are watched. */
 #include "shim.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +26,7 @@ void start_places(void) {
   start_shadow(shadow);
 }
 
-/* Where the kernel says that the descriptor leads; 0 when that is not below the root. The root itself counts. */
+/* Resolves the descriptor's path, and returns 0 unless it is the watched root or below it. */
 static int path_below(int fd, char *path) {
   char link[32];
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);

@@ -1,4 +1,4 @@
-/* The journals, and the lock over them. */
+/* The journal files and the lock that protects them. */
 #include "shim.h"
 #include <dirent.h>
 #include <dlfcn.h>
@@ -38,7 +38,7 @@ _Noreturn void refuse(const char *what, const char *path) {
   __builtin_unreachable();
 }
 
-/* Out of reach of a program that closes or reuses the low descriptors, as daemons and shells do. */
+/* Moves a descriptor to a high number, because daemons and shells close or reuse the low ones. */
 static int high(int fd) {
   if (fd < 0) return fd;
   int moved = (int)RAW(SYS_fcntl, fd, F_DUPFD_CLOEXEC, 700);
@@ -62,7 +62,7 @@ static uint64_t record_length(enum area area, int fd, uint64_t at) {
   return sizeof record + record.name_bytes + record.new_name_bytes;
 }
 
-/* A process that was killed while it wrote a record left a part of it. What it stood for was not carried out. */
+/* Removes a partial record left by a killed process. The change that it describes never happened. */
 static void cut_torn_record(enum area area, const char *name) {
   char path[NAME_MAX + 16];
   snprintf(path, sizeof path, "%s/%s", area == DATA ? "data" : "names", name);
@@ -138,7 +138,7 @@ struct mark journal_mark(enum area area, ino_t inode) {
   return mark;
 }
 
-/* Of this process and every other that holds the lock before or after it. */
+/* Returns an increasing timestamp, comparable across all processes that take the lock. */
 uint64_t new_time(void) {
   struct timespec now;
   clock_gettime(CLOCK_MONOTONIC, &now);

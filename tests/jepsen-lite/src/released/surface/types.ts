@@ -7,10 +7,10 @@ import { ROOT } from "../build.js";
 import type { Build } from "../build.js";
 import { Facts } from "./facts.js";
 
-/** Inherited members, such as those of `Error` and `Map`, are not ours to keep. */
+/** Matches raftkv's own declarations. Members inherited from types such as `Error` are not part of its API. */
 const OUR_FILE = /\/packages\/[^/]+\/dist\/(?!.*\/node_modules\/)/;
 
-/** The declarations of every entry point, as the compiler sees them: types, members, arguments and options. */
+/** Records the types, members, arguments and options of every entry point, as the compiler sees them. */
 export function typeFacts(build: Build): Facts {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-types-"));
   const api = new API({ cwd: folder });
@@ -75,13 +75,15 @@ class DeclarationReader {
     }
   }
 
-  /** `2` says that it takes two arguments; `2.lease` that the second one has that field; `2.lease?` that it may be left out. */
+  /**
+   * `2` means a call with two arguments, `2.lease` a field of the second argument, and `2.lease?` an optional field.
+   */
   #readCalls(subject: string, type: Type): void {
     for (const signature of this.#checker.getSignaturesOfType(type, SignatureKind.Call)) {
       this.facts.add(subject, argumentCounts(signature).map(String));
       for (const [at, parameter] of signature.getParameters().entries()) {
         const given = this.#checker.getTypeOfSymbol(parameter);
-        // A program hands on an instance as it got it, whatever members that has.
+        // Callers pass class instances along without constructing their members, so those are not recorded.
         if (given === undefined || (given.getSymbol()?.flags ?? 0) & SymbolFlags.Class) continue;
         for (const field of this.#membersOf(given)) {
           const word = `${at + 1}.${nameOf(field)}`;
@@ -91,7 +93,7 @@ class DeclarationReader {
     }
   }
 
-  /** The public members of a type, or of any of its alternatives. */
+  /** Returns the public members of a type, or of all alternatives of a union. */
   #membersOf(type: Type): Declared[] {
     if (type.isUnionType()) return type.getTypes().flatMap((one) => this.#membersOf(one));
     if (!type.isObjectType() && !type.isIntersectionType()) return [];
@@ -104,12 +106,12 @@ class DeclarationReader {
   }
 }
 
-/** The compiler numbers well-known symbols anew in every run: `__@asyncIterator@12`. */
+/** Normalizes a well-known symbol such as `__@asyncIterator@12`, whose number changes in every run. */
 function nameOf({ name }: Declared): string {
   return name.replace(/^.*?@(\w+)@\d+$/, "[$1]");
 }
 
-/** Every number of arguments that a call may have; a rest parameter counts as one that may be left out. */
+/** Returns every allowed number of arguments. A rest parameter counts as one optional argument. */
 function argumentCounts(signature: Signature): number[] {
   const parameters = signature.getParameters().map(({ valueDeclaration }) => valueDeclaration?.resolve());
   const required = parameters.filter((node) => {

@@ -3,27 +3,26 @@ import type { Control, Patch } from "../../harness/patches.js";
 import type { Mode } from "../../power-loss/run.js";
 import type { RunVerdict } from "../verdict/verdict.js";
 
-/** A way to break the product on purpose, and the run that must notice. */
+/** A deliberate bug, and the run that must detect it. */
 export interface BrokenBuild {
   readonly name: string;
-  /** What is broken. */
   readonly about: string;
   readonly seed: number;
   readonly run: JepsenRun | PowerLossRun;
 }
 
-/** `npm run jepsen` over the product with these patches. */
+/** A run of `npm run jepsen` with these patches applied. */
 export interface JepsenRun {
   readonly kind: "jepsen";
   readonly patches: readonly Patch[];
   readonly workload: string;
   readonly nemesis: string;
   readonly seconds: number;
-  /** What noticed, in a few words; `null`: nothing did. A run that failed for another reason proves nothing. */
+  /** Describes the check that caught the bug, or returns null. A failure for any other reason does not count. */
   readonly caughtBy: (verdict: RunVerdict) => string | null;
 }
 
-/** `npm run power-loss`, which brings its own controls: its load leaves more unsynced between two cuts than jepsen's workloads do. */
+/** A run of `npm run power-loss`, whose load leaves more unsynced data than the jepsen workloads do. */
 export interface PowerLossRun {
   readonly kind: "power-loss";
   readonly control: Control;
@@ -33,7 +32,7 @@ export interface PowerLossRun {
 
 const at = (package_: string, file: string): string => new URL(file, import.meta.resolve(package_)).href;
 
-/** The check of one of these workloads. */
+/** Accepts a failed check of one of these workloads. */
 function byCheck(...names: readonly string[]): JepsenRun["caughtBy"] {
   return ({ workloads }) => {
     const bad = workloads.find(({ name, ok }) => ok === false && names.includes(name));
@@ -41,7 +40,7 @@ function byCheck(...names: readonly string[]): JepsenRun["caughtBy"] {
   };
 }
 
-/** Replicas that differ, or a node that finds its own data impossible, its store's by a rule that it names; else one of the checks. */
+/** Like `byCheck`, but also accepts differing replicas, or a node that exits because its data is inconsistent. */
 function byNodes(...names: readonly string[]): JepsenRun["caughtBy"] {
   return (verdict) =>
     verdict.findings.find((text) =>
@@ -49,7 +48,7 @@ function byNodes(...names: readonly string[]): JepsenRun["caughtBy"] {
     ) ?? byCheck(...names)(verdict);
 }
 
-/** What is judged beside the workloads' checks: a finding that begins so. */
+/** Accepts a finding that starts with this text. */
 function byFinding(beginning: string): JepsenRun["caughtBy"] {
   return ({ findings }) => findings.find((finding) => finding.startsWith(beginning)) ?? null;
 }
@@ -142,7 +141,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
           original: "await returnToCheckpoint({ ...options, ...parts, checkpoint })",
           replacement: "0",
         },
-        // Latest versions are written before the checkpoint as well, as with many keys: else they would not be there to be found.
+        // A tiny memtable flushes the latest versions before the checkpoint, so that there is data to apply twice.
         {
           url: at("@raftkv/store", "options.js"),
           original: "memtableBytesMax: 64 * MIB",
@@ -158,7 +157,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
   {
     name: "applied index trusted",
     about: "an applied index inside LevelDB is believed, instead of returning to the checkpoint (S1, S3)",
-    // A seed that draws seldom checkpoints and a large memtable.
+    // This seed selects infrequent checkpoints and a large memtable.
     seed: 158,
     run: { kind: "power-loss", control: "no-checkpoint", mode: "nosync", rounds: 20 },
   },
@@ -189,7 +188,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
             "if (this.wasPlaced) this.nextRevision = Math.max(this.nextRevision, revision + 1);\n        this.wasPlaced = true;\n        if (this.nextRevision === 0)",
         },
       ],
-      // Nothing but connections that break: it takes many until a change falls between an end and the next beginning.
+      // Only `flaky` runs, because it takes many reconnects before a change falls into the gap.
       workload: "watch",
       nemesis: "flaky",
       seconds: 75,

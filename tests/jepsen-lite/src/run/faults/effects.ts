@@ -1,12 +1,12 @@
 import type { ReportFault } from "../../report/run-report.js";
 
-/** A fault that is over. */
+/** A fault that has finished. */
 export interface StruckFault extends ReportFault {
-  /** Whether it met anything: a kill a process that ran, a partition a message on its way. */
+  /** Whether the fault hit anything, such as a running process or a message in transit. */
   readonly hadEffect: boolean;
 }
 
-/** Of the faults of one kind. */
+/** The totals for one kind of fault. */
 export interface Effect {
   readonly struck: number;
   readonly effective: number;
@@ -14,10 +14,10 @@ export interface Effect {
 
 export type Effects = Readonly<Record<string, Effect>>;
 
-/** One partition in nine parts two followers, which have little to say to each other: fewer faults than this may all have met nothing by chance. */
+/** Fewer faults than this could all miss by chance. For example, one partition in nine only separates two followers. */
 const STRUCK_MIN = 3;
 
-/** By kind, also of one that never had its turn: a short run has no time for all. */
+/** Returns the totals for each chosen kind, including kinds that a short run never reached. */
 export function effectsOf(chosen: readonly string[], faults: readonly StruckFault[]): Effects {
   return Object.fromEntries(
     chosen.map((name): [string, Effect] => {
@@ -27,7 +27,7 @@ export function effectsOf(chosen: readonly string[], faults: readonly StruckFaul
   );
 }
 
-/** What the run was to show, and cannot: any cluster stands a fault that harms nothing. */
+/** Returns a finding for each kind of fault that never had an effect, since surviving it proves nothing. */
 export function untested(effects: Effects): string[] {
   const kinds = Object.entries(effects);
   if (kinds.length > 0 && kinds.every(([, { struck }]) => struck === 0))

@@ -13,7 +13,7 @@ function collectGarbage(): void {
   (runInNewContext("gc") as () => void)();
 }
 
-/** None of these touches it. */
+/** The nemeses in these tests never use the cluster. */
 const CLUSTER = {} as Testbed;
 
 function play(
@@ -24,7 +24,7 @@ function play(
   return playFaults(planned, CLUSTER, {
     nowMs: () => performance.now(),
     untilMs: performance.now() + untilMs,
-    // What was made in this turn is not collected in it.
+    // An object cannot be collected in the event-loop turn that created it, so wait one turn.
     onFault: () => setTimeout(collectGarbage, 0),
     signal: new AbortController().signal,
   });

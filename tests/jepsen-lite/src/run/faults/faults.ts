@@ -4,7 +4,7 @@ import type { Testbed } from "../testbed/testbed.js";
 import type { StruckFault } from "./effects.js";
 import type { PlannedFault } from "./schedule.js";
 
-/** Lets the faults happen at their times, as far as they end in time. Resolves when the last one is over. */
+/** Injects the faults at their scheduled times, and resolves when the last one is over. */
 export async function playFaults(
   planned: readonly PlannedFault[],
   cluster: Testbed,
@@ -15,20 +15,20 @@ export async function playFaults(
     untilMs,
   }: {
     readonly nowMs: () => number;
-    /** What would last longer is left out: starting the cluster took its part of the time. */
+    /** A fault that would end after this time is skipped, which can happen if the cluster started slowly. */
     readonly untilMs: number;
     readonly onFault: (label: string) => void;
-    /** Ends it early. */
+    /** Stops the faults early. */
     readonly signal: AbortSignal;
   },
 ): Promise<StruckFault[]> {
   const over = abortedAfter(Math.max(untilMs - nowMs(), 0), signal);
-  // Each fault listens to them.
+  // Every fault adds listeners to these signals.
   setMaxListeners(0, signal, over);
   const bands: StruckFault[] = [];
   const originMs = nowMs();
   const rest = (ms: number): Promise<void> => pause(Math.max(ms, 0), undefined, { signal }).catch(() => {});
-  // On a slow machine a fault takes longer than it should; the next one of its group waits for its end.
+  // A fault may overrun on a slow machine, so each fault waits for the previous one in its groups.
   const turns = new Map<string, Promise<void>>();
   const inTurn = (fault: PlannedFault): Promise<void> => {
     const { groups } = fault.nemesis;
@@ -41,7 +41,7 @@ export async function playFaults(
   const play = async (fault: PlannedFault): Promise<void> => {
     const { lastsMs, nemesis, random, startMs } = fault;
     const dueMs = Math.max(originMs + startMs, nowMs());
-    // A run without any shows nothing: the first one has its turn, however late the cluster was there.
+    // The first fault always runs, however late, because a run without faults proves nothing.
     if (dueMs + lastsMs > untilMs && fault !== planned[0]) return;
     await rest(dueMs - nowMs());
     if (signal.aborted) return;
@@ -58,8 +58,8 @@ export async function playFaults(
 }
 
 /**
- * Aborted after so long, or with the other one. By a timer of its own: a timeout signal that nothing but `AbortSignal.any` refers to may
- * be collected, and never fires (Node.js 20).
+ * Returns a signal that aborts after `ms` or with `signal`. It uses its own timer, because on Node.js 20 a timeout
+ * signal that only `AbortSignal.any` refers to can be garbage-collected and never fire.
  */
 function abortedAfter(ms: number, signal: AbortSignal): AbortSignal {
   const controller = new AbortController();

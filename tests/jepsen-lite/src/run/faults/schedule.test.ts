@@ -8,7 +8,7 @@ import type { PlannedFault } from "./schedule.js";
 const ALL = NEMESES.map(({ name }) => name);
 const TOTAL_MS = 300_000;
 
-/** Everything that was drawn, the first choice within each fault too. */
+/** Returns the random choices of a schedule, including the first choice within each fault. */
 function drawn(faults: readonly PlannedFault[]): unknown[] {
   return faults.map(({ lastsMs, nemesis, random, startMs }) => [
     nemesis.name,

@@ -3,21 +3,21 @@ import { NEMESES } from "../nemeses/all.js";
 import { sharesGroup, shuffled } from "../nemeses/nemesis.js";
 import type { Nemesis } from "../nemeses/nemesis.js";
 
-/** A fault to come. Everything is drawn beforehand: the seed gives the same schedule again, whatever the cluster does. */
+/** A scheduled fault. The schedule is drawn in advance, so it depends only on the seed. */
 export interface PlannedFault {
   readonly nemesis: Nemesis;
-  /** From the start of the faults. */
+  /** The start time, relative to the beginning of the schedule. */
   readonly startMs: number;
   readonly lastsMs: number;
-  /** Of the choices within the fault. Who leads when it strikes is the cluster's. */
+  /** The source of the fault's own choices. Its target may still depend on which node leads at the time. */
   readonly random: Random;
 }
 
 const REST_MS = [500, 3_000] as const;
-/** How often a second fault of another group strikes while the first one lasts. */
+/** The probability that a fault from another group overlaps this one. */
 const MIXED = 0.35;
 
-/** Faults for `totalMs`: each nemesis in turn, in an order that changes from turn to turn, alone or with another. */
+/** Plans faults for `totalMs`. The nemeses take turns, and their order is reshuffled for each cycle. */
 export function planFaults(names: readonly string[], totalMs: number, random: Random): PlannedFault[] {
   const chosen = NEMESES.filter(({ name }) => names.includes(name));
   const faults: PlannedFault[] = [];

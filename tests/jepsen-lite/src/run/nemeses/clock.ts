@@ -3,7 +3,7 @@ import type { Nemesis } from "./nemesis.js";
 
 const YEAR_MS = 365 * 86_400_000;
 
-/** A minority's wall clocks must change nothing (F11). The leader is mostly among them, since only its clock was ever of use. */
+/** Wrong wall clocks on a minority must have no effect (F11). The leader's matters most, so it is usually hit. */
 export const clock: Nemesis = {
   name: "clock",
   groups: ["clocks", "members"],
@@ -17,7 +17,7 @@ export const clock: Nemesis = {
     const leader = await leaderOrAny(scene);
     const order = hitsLeader ? [leader, ...others.filter((name) => name !== leader)] : others;
     const names = order.slice(0, others.length - majorityOf(others.length));
-    // They all jump alike, so that they agree among themselves.
+    // All clocks jump by the same amount, so that the minority agrees with itself.
     for (const name of names) cluster.clocks.set(name, years * YEAR_MS);
     return {
       label: `clock of ${names.join(", ")} ${Math.abs(years)} years ${years > 0 ? "ahead" : "behind"}`,

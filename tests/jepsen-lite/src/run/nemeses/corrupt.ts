@@ -7,9 +7,8 @@ import type { Structure } from "../../damage/structures.js";
 import { follower, leaderOrAny, untilOver } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
-/** How a node says that its data is damaged. */
 const DAMAGED_EXIT = 76;
-/** Of a segment of the log (docs/internals/wal-format.md). */
+/** The header size of a log segment (docs/internals/wal-format.md). */
 const HEADER_BYTES = 512;
 const BATCH_HEADER_BYTES = 48;
 const OF_STORES: readonly Structure[] = [
@@ -24,14 +23,14 @@ const HEALING = { limitMs: 180_000, everyMs: 200 };
 interface Damage {
   readonly file: string;
   readonly offset: number;
-  /** What stood there. */
+  /** The original byte. */
   readonly byte: number;
 }
 
 /**
- * A bit of a follower's log flips while it is down. The node must refuse to start: it never votes on what is left of its log
- * (W3). Then the bit flips back, as if the disk had been read wrong, and the node goes on. Every other time the bit is in
- * any node's store, and stays flipped: the node must heal by itself (S12).
+ * Flips a bit in a stopped follower's log. The node must refuse to start rather than vote with a partial log (W3). The
+ * bit is then restored, as if it had been a transient read error. Half of the time the bit is flipped permanently in a
+ * node's store instead, and the node must heal by itself (S12).
  */
 export const corrupt: Nemesis = {
   name: "corrupt",
@@ -54,7 +53,7 @@ export const corrupt: Nemesis = {
   },
 };
 
-/** The same of a log, and nobody mends it: the member is removed, and a new one takes its place, with an empty directory. */
+/** Damages a follower's log permanently, then replaces the member with one that has an empty directory. */
 export const replace: Nemesis = {
   name: "replace",
   groups: ["processes", "members"],
@@ -69,7 +68,7 @@ export const replace: Nemesis = {
   },
 };
 
-/** The fault lasts until the store is whole, so that no later one takes the last whole store away. */
+/** The fault lasts until the store has healed, so that a later fault cannot damage the last intact store. */
 async function damageStore(scene: Scene): Promise<Fault> {
   const { cluster, random } = scene;
   const structure = random.pick(OF_STORES);
@@ -79,7 +78,7 @@ async function damageStore(scene: Scene): Promise<Fault> {
   cluster.start(name);
   const isWhole = async (): Promise<true | null> => {
     if (cluster.broken.aborted || scene.over.aborted || !cluster.staying.includes(name)) return true;
-    // The hash reads the latest versions; LevelDB's tables were verified by the start after the kill.
+    // Hashing reads all the latest versions. LevelDB's tables were already verified by the restart after the kill.
     const { body } = await httpGet(cluster.processes.endpoint(name), "/v1/status?hash=true");
     return (JSON.parse(body) as { readonly hash: string | null }).hash === null ? null : true;
   };
@@ -93,7 +92,7 @@ async function damageStore(scene: Scene): Promise<Fault> {
   };
 }
 
-/** Kills it, damages its log, and sees it refuse. */
+/** Kills the node, damages its log, and checks that it refuses to start. */
 async function damaged({ cluster, random }: Scene, name: string) {
   await cluster.kill([name]);
   const damage = damageLog(join(cluster.processes.dataDir(name), "wal"), random);
@@ -107,13 +106,13 @@ async function damaged({ cluster, random }: Scene, name: string) {
   return { damage, label };
 }
 
-/** Damage in the newest segment that was begun may be a torn tail (W3); in any before it, it is none. */
+/** Skips the newest segment in use, where damage cannot be distinguished from a torn tail (W3). */
 function damageLog(directory: string, random: Random): Damage | null {
   if (!existsSync(directory)) return null;
   const segments = readdirSync(directory)
     .filter((name) => name.endsWith(".wal"))
     .sort()
-    // The next one is prepared before it is needed.
+    // Skip the empty segment that is preallocated for later use.
     .filter((name) => endOfBatches(readFileSync(join(directory, name))) > HEADER_BYTES)
     .slice(0, -1);
   if (segments.length === 0) return null;
@@ -122,7 +121,7 @@ function damageLog(directory: string, random: Random): Damage | null {
   const written = bytes
     .subarray(0, endOfBatches(bytes))
     .reduce((last, byte, at) => (byte === 0 ? last : at), 0);
-  // Zeros may lie between the records.
+  // Skip any zero padding between records.
   let offset = random.below(written + 1);
   while (bytes[offset] === 0) offset += 1;
   const damage = { file, offset, byte: bytes[offset] as number };
@@ -130,7 +129,7 @@ function damageLog(directory: string, random: Random): Damage | null {
   return damage;
 }
 
-/** A recycled segment has old bytes behind its batches, which nobody reads (W13). */
+/** Returns the end of the last batch. A recycled segment has stale bytes after it, which are never read (W13). */
 function endOfBatches(segment: Buffer): number {
   let at = HEADER_BYTES;
   while (at + BATCH_HEADER_BYTES <= segment.length && segment.toString("latin1", at, at + 4) === "RWAB")

@@ -3,7 +3,7 @@ import type { Nemesis, Scene } from "./nemesis.js";
 
 const LOOK_EVERY_MS = 100;
 
-/** Nobody's writes are taken then (W12); reads go on, and when there is room again writes come back by themselves. */
+/** While the disk is full, writes are rejected and reads continue. Writes resume when space is freed (W12). */
 export const diskFull: Nemesis = {
   name: "disk-full",
   groups: ["disk"],
@@ -24,7 +24,7 @@ export const diskFull: Nemesis = {
   },
 };
 
-/** Nodes that show a full disk, as soon as all do that show anything, or when the time is over. */
+/** Waits until all responding nodes report a full disk or the fault is over. Returns the nodes that report it. */
 async function whoSays({ cluster, signal }: Scene): Promise<string[]> {
   for (;;) {
     const statuses = await Promise.all(cluster.names.map((name) => cluster.processes.look(name)));

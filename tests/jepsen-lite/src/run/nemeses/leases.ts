@@ -2,10 +2,10 @@ import type { Testbed } from "../testbed/testbed.js";
 import { untilOver } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
-/** Clusters that were given leases: in any other there are none to switch off. */
+/** The clusters that have had leases enabled. The first switch on a cluster always turns them on. */
 const withLeases = new WeakSet<Testbed>();
 
-/** Leases are switched while reads are under way that they granted; whatever else goes wrong then has them, or has them not (R8, R19). */
+/** Toggles leader leases while lease reads are in flight. The setting persists through later faults (R8, R19). */
 export const leases: Nemesis = {
   name: "leases",
   groups: ["leases"],

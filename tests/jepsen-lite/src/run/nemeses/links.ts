@@ -4,7 +4,7 @@ import type { Network } from "../network/network.js";
 import { leaderOrAny, shuffled } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 
-/** From whom to whom nothing passes. */
+/** One blocked direction between two nodes. */
 type Cut = readonly [from: string, to: string];
 
 function both(one: readonly string[], other: readonly string[]): Cut[] {
@@ -16,7 +16,7 @@ function both(one: readonly string[], other: readonly string[]): Cut[] {
   );
 }
 
-/** Heals, and tells whether anything had to wait from now until then. */
+/** Returns a function that heals the network and reports whether the fault delayed any traffic. */
 function healing(network: Network, why: keyof Held, dropHeld: boolean): Fault["end"] {
   const before = network.held(why);
   return () => {
@@ -26,7 +26,7 @@ function healing(network: Network, why: keyof Held, dropHeld: boolean): Fault["e
   };
 }
 
-/** Cuts, and heals: what waited comes late, or its connections break. Clients lose those whom they shall not reach, too. */
+/** Applies the cuts, and cuts clients off from `noClients`. On healing, held data is either delivered or dropped. */
 function cut(
   { cluster, random }: Scene,
   label: string,
@@ -86,7 +86,7 @@ export const partition: Nemesis = {
   },
 };
 
-/** With three nodes everybody is everybody's neighbour: there one link is cut. */
+/** In a ring of three, all nodes are neighbours, so a single link is cut instead. */
 function outsideOfRing(order: readonly string[]): Cut[] {
   const count = order.length;
   if (count <= 3) return both(order.slice(0, 1), order.slice(1, 2));
@@ -113,7 +113,7 @@ export const slow: Nemesis = {
     const bytesPerSecond = random.chance(0.4) ? random.pick([4_096, 32_768, 262_144]) : null;
     const all = everyPair(names);
     const drawn = all.filter(() => random.chance(share));
-    // Without any there would be no fault.
+    // Slow down at least one direction.
     const pairs = drawn.length > 0 ? drawn : all.slice(0, 1);
     const end = healing(network, "slow", false);
     for (const [from, to] of pairs)
@@ -142,7 +142,7 @@ export const flaky: Nemesis = {
   },
 };
 
-/** Returns how many connections that were. */
+/** Returns the number of connections broken. */
 function breakOne(network: Network, names: readonly string[], random: Random): number {
   if (random.chance(0.4)) return network.dropClient(random.pick(names));
   const [one, other] = shuffled(names, random) as [string, string];

@@ -1,7 +1,7 @@
 import { leaderOrAny, untilOver } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
-/** A change under load, and under whatever else goes on: the new member gets its vote by itself (R22), the old one ends (R25). */
+/** Swaps a member. The new node must become a voter automatically (R22), and the old one must exit (R25). */
 export const member: Nemesis = {
   name: "member",
   groups: ["members"],

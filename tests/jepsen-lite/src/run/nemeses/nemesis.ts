@@ -1,21 +1,21 @@
 import type { Random } from "@raftkv/kit";
 import type { Testbed } from "../testbed/testbed.js";
 
-/** What a nemesis works on. Its random numbers are the fault's own. */
+/** The context of one fault, with its own random number generator. */
 export interface Scene {
   readonly cluster: Testbed;
   readonly random: Random;
-  /** Aborted when the fault's time is over. */
+  /** Aborted when this fault's time is up. */
   readonly signal: AbortSignal;
-  /** Aborted when there are to be no more faults. */
+  /** Aborted when the run's whole fault period is over. */
   readonly over: AbortSignal;
 }
 
-/** A fault under way. */
+/** A fault in progress. */
 export interface Fault {
-  /** What was done, to whom. */
+  /** A description of the fault and its targets. */
   readonly label: string;
-  /** Takes back what it did, once its time is over. Resolves with whether it met anything that it could harm. */
+  /** Undoes the fault, and returns whether it had any effect. */
   end(): Promise<boolean> | boolean;
 }
 
@@ -23,18 +23,18 @@ export type Group = "processes" | "links" | "disk" | "commands" | "members" | "l
 
 export interface Nemesis {
   readonly name: string;
-  /** Two that share a group do not overlap: each takes back what it did by itself. */
+  /** Faults that share a group never overlap, because undoing one would also undo the other. */
   readonly groups: readonly Group[];
-  /** In a word or two, for `--help`. */
+  /** A short description for `--help`. */
   readonly about: string;
-  /** How long a fault lasts, milliseconds. */
+  /** The range from which the fault's duration is drawn. */
   readonly lastsMs: readonly [from: number, to: number];
   strike(scene: Scene): Promise<Fault>;
 }
 
-/** The leader, or any node while there is none. */
+/** Returns the leader, or a random node if there is none. */
 export async function leaderOrAny({ cluster, random }: Scene): Promise<string> {
-  // Drawn in any case, so that who leads does not shift what comes after.
+  // Always draw a node, so that later random choices do not depend on whether there is a leader.
   const any = random.pick(cluster.names);
   return (await cluster.leader()) ?? any;
 }
@@ -46,8 +46,8 @@ export async function follower(scene: Scene): Promise<string> {
 }
 
 /**
- * What a fault began goes on after its time, until it is done; the end of all faults does not wait for it. It has an effect, now or
- * later: what is never done becomes a finding.
+ * Waits for a fault's work to finish, but not beyond the end of the fault period. The fault always counts as effective,
+ * because work that never finishes is reported as a finding.
  */
 export async function untilOver(done: Promise<void>, { over }: Scene): Promise<true> {
   const waits = new Promise<void>((resolve) => {

@@ -1,7 +1,7 @@
 import { majorityOf, shuffled } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
-/** The nodes' disks lose what was not synced, or a random part of it (power-loss/disk.ts). */
+/** Kills nodes and discards all or part of their unsynced data (power-loss/disk.ts). */
 export const powerLoss: Nemesis = {
   name: "power-loss",
   groups: ["processes"],
@@ -17,7 +17,7 @@ export const powerLoss: Nemesis = {
       label: `power loss of ${names.join(" ")}: ${lost} files and names were not synced`,
       end() {
         for (const name of names) cluster.start(name);
-        // With nothing to lose it was no more than a kill.
+        // If no data was lost, the fault was only a kill.
         return lost > 0;
       },
     };

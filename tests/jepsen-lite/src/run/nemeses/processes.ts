@@ -71,7 +71,7 @@ export const restart: Nemesis = {
         if (signal.aborted) break;
         if (await cluster.terminate(name)) hasEnded = true;
         cluster.start(name);
-        // The next one only when this one is back, or the time is over.
+        // Wait for this node to come back before restarting the next one.
         while (!signal.aborted && (await cluster.processes.look(name)) === null) await pause(LOOK_EVERY_MS);
         await pause(restMs);
       }

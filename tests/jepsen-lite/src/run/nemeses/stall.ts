@@ -2,7 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { leaderOrAny } from "./nemesis.js";
 import type { Nemesis } from "./nemesis.js";
 
-/** What a lease has to survive: nobody tells the leader that time went on without it, and that another one leads (R19). */
+/** Tests leader leases (R19). The leader resumes without learning that another node has been elected. */
 export const stall: Nemesis = {
   name: "stall",
   groups: ["processes", "links"],

@@ -5,7 +5,7 @@ import type { Nemesis, Scene } from "./nemesis.js";
 
 const CALL_MS = 2_000;
 
-/** What clients have in flight then is refused or carried out, and never both (R20). One of the transfers must succeed, whichever. */
+/** Transfers the leadership repeatedly. A request in flight must be rejected or applied, but never both (R20). */
 export const transfer: Nemesis = {
   name: "transfer",
   groups: ["commands"],
@@ -18,7 +18,7 @@ export const transfer: Nemesis = {
   },
 };
 
-/** Until its time is over and leadership has moved. Resolves with whether it has. */
+/** Continues until the fault's time is up and at least one transfer has succeeded. Returns whether one did. */
 async function transferAgain(
   { cluster, over, signal }: Scene,
   everyMs: number,
@@ -34,13 +34,13 @@ async function transferAgain(
       const client = await connect({ endpoints, timeoutMs: CALL_MS, sessions: false });
       try {
         const { name } = await client.members.transferLeadership(to === null ? {} : { to });
-        // Who leads already is not asked to take over.
+        // A transfer to the current leader is a no-op, and does not count.
         if (before !== null && name !== before) hasMoved = true;
       } finally {
         await client.close();
       }
     } catch (error) {
-      // Nobody leads, or it did not come to it.
+      // There is no leader, or the transfer failed.
       if (!(error instanceof RaftKvError)) throw error;
     }
     await pause(everyMs, undefined, { signal: end() }).catch(() => undefined);

@@ -3,12 +3,12 @@ import { createServer } from "node:net";
 import type { AddressInfo, Server, Socket } from "node:net";
 import { PEER_NAME_HEADER } from "@raftkv/protocol";
 
-/** An upgrade request is far shorter. */
+/** A real upgrade request is far shorter than this. */
 const HEAD_BYTES_MAX = 8 * 1024;
 const HEAD_END = "\r\n\r\n";
 const NAME = new RegExp(`^${PEER_NAME_HEADER}:[ \\t]*(\\S+)[ \\t]*$`, "im");
 
-/** An address in somebody's place: gives each connection to whoever knows its way. */
+/** A listening port that stands in for a node's address, and passes each connection to a callback. */
 export class Door {
   readonly address: string;
   readonly #server: Server;
@@ -40,16 +40,15 @@ export class Door {
   }
 }
 
-/** What becomes of a connection whose sender is to be known first. */
 export interface Reception {
-  /** All its bytes are still to be read. */
+  /** Called with the sender's name. All of the connection's bytes can still be read from the socket. */
   readonly onSender: (name: string) => void;
   readonly onStranger: (why: string) => void;
 }
 
 /**
- * All members find a node at one address, since the log names one for each. So who dials is told by what comes first: the head of the
- * upgrade request names the sender.
+ * Identifies the calling node from a header of its upgrade request. The address cannot identify it, because all members
+ * dial a node at the same address.
  */
 export function readSender(inner: Socket, { onSender, onStranger }: Reception): void {
   let head = Buffer.alloc(0);

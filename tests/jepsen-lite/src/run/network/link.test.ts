@@ -6,7 +6,7 @@ import { until } from "@raftkv/kit";
 import { Door } from "./door.js";
 import { Link } from "./link.js";
 
-/** What one end has heard. */
+/** Records the data that one end of a connection receives. */
 class Heard {
   text = "";
   isClosed = false;

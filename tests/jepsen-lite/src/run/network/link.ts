@@ -1,30 +1,30 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 
-/** Of a link: from the one who dials to the one who listens, or the other way. */
+/** `there` is from the dialling side to the listening side, and `back` is the reverse. */
 export type Direction = "there" | "back";
 
-/** What a direction does to the bytes on it. */
+/** The faults applied to one direction of a link. */
 export interface Quality {
-  /** Nothing passes, and nobody is told: what is sent waits, as behind a network that is down. */
+  /** If true, data is silently queued and the connection stays open, as in a network outage. */
   readonly cut: boolean;
   readonly delayMs: number;
-  /** `null`: as fast as it goes. */
+  /** Null means unlimited. */
   readonly bytesPerSecond: number | null;
 }
 
-/** How often something that was sent had to wait: behind a cut, or since the way is slow. */
+/** Counts how often data had to wait, because of a cut or because the link was slow. */
 export interface Held {
   cut: number;
   slow: number;
 }
 
 export const CLEAR: Quality = { cut: false, delayMs: 0, bytesPerSecond: null };
-/** Above this the sender is held back, as by a full window. */
+/** Above this queue size the sender is paused, as with a full TCP window. */
 const QUEUED_BYTES_MAX = 1024 * 1024;
 const DIRECTIONS: readonly Direction[] = ["there", "back"];
 
-/** One direction of one connection. Bytes keep their order, whatever is done to them. */
+/** One direction of one connection. It never reorders bytes. */
 class Pipe {
   quality: Quality;
   readonly #from: Socket;
@@ -53,7 +53,7 @@ class Pipe {
     return this.#queue.length > 0;
   }
 
-  /** Passes on what is due. */
+  /** Forwards the queued data that is due. */
   flush(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -75,7 +75,7 @@ class Pipe {
       if (!this.#into.destroyed) this.#into.write(head.data);
     }
     if (this.#queuedBytes < QUEUED_BYTES_MAX) this.#from.resume();
-    // The end of a connection is news as well: it does not overtake what was sent before, nor pass a cut.
+    // A close is treated like data: it neither overtakes earlier bytes nor crosses a cut.
     if (this.#hasEnded && this.#queue.length === 0) this.#into.destroySoon();
   }
 
@@ -97,7 +97,7 @@ class Pipe {
   }
 }
 
-/** A way to an address that can be cut in each direction, delayed, throttled, and whose connections can be broken. */
+/** A proxy to one address. Each direction can be cut, delayed or throttled, and connections can be broken. */
 export class Link {
   readonly held: Held = { cut: 0, slow: 0 };
   readonly #target: string;
@@ -120,7 +120,7 @@ export class Link {
     }
   }
 
-  /** Breaks its connections, or only those on which something waits. Returns how many. */
+  /** Breaks all connections, or only those with queued data. Returns the number broken. */
   drop({ onlyHolding = false }: { readonly onlyHolding?: boolean } = {}): number {
     let broken = 0;
     for (const pipes of this.#connections) {
@@ -131,7 +131,7 @@ export class Link {
     return broken;
   }
 
-  /** Takes the connection of one who dialled, and goes on to the target. */
+  /** Proxies an accepted connection to the target. */
   take(inner: Socket): void {
     const [host, port] = this.#target.split(":");
     const outer = connect(Number(port), host);

@@ -5,7 +5,7 @@ import type { AddressInfo, Server, Socket } from "node:net";
 import { until } from "@raftkv/kit";
 import { Network } from "./network.js";
 
-/** A node that hears, and says nothing. */
+/** A fake node that records the data it receives. */
 class Listener {
   readonly sockets: Socket[] = [];
   text = "";

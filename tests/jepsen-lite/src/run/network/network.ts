@@ -3,7 +3,7 @@ import { Door, readSender } from "./door.js";
 import { CLEAR, Link } from "./link.js";
 import type { Direction, Held, Quality } from "./link.js";
 
-/** Where a node itself listens. */
+/** A node's real listening addresses. */
 export interface Place {
   readonly client: string;
   readonly peer: string;
@@ -19,22 +19,22 @@ interface Node {
 const DIRECTIONS: readonly Direction[] = ["there", "back"];
 
 /**
- * Every way that a message can take: from each node to each other one, and from the clients to each node. A node has one
- * address for all others, as the log knows it; what they dial takes the link of the two, so that each direction between two
- * nodes can be cut by itself, also when the members have changed.
+ * Proxies all traffic between nodes, and between clients and nodes. A node has one peer address, as recorded in the
+ * log. Its incoming connections are routed through one link per caller, so that each direction between any two nodes
+ * can be cut separately, even after membership changes.
  */
 export class Network {
   readonly #nodes = new Map<string, Node>();
-  /** By who dials and who is dialled. */
+  /** The links, indexed by "caller callee". */
   readonly #peers = new Map<string, Link>();
   readonly #onStranger: (what: string) => void;
 
-  /** @param onStranger somebody dialled a node of whom it cannot be said what parts the two. */
+  /** @param onStranger is called when a peer connection does not identify a known node. */
   constructor(onStranger: (what: string) => void) {
     this.#onStranger = onStranger;
   }
 
-  /** @param beside a node that has the same ways now: what is cut off from that one is cut off from this one too. */
+  /** @param beside an existing node whose current network faults the new node inherits. */
   async add(name: string, place: Place, beside: string | null): Promise<void> {
     const clients = new Link(place.client);
     this.#nodes.set(name, {
@@ -56,17 +56,17 @@ export class Network {
     return this.#nodes.has(name);
   }
 
-  /** Where the other nodes find it. */
+  /** Returns the proxy address that other nodes use for this node. */
   peerAddress(name: string): string {
     return this.#node(name).peerDoor.address;
   }
 
-  /** Where clients find it. */
+  /** Returns the proxy address that clients use for this node. */
   clientAddress(name: string): string {
     return this.#node(name).clientDoor.address;
   }
 
-  /** What `from` sends to `to`: on the connections that it dialled, and on those that the other one did. */
+  /** Sets the quality of traffic from `from` to `to`, whichever of the two opened the connection. */
   setPeer(from: string, to: string, quality: Partial<Quality>): void {
     this.#peer(from, to).set("there", quality);
     this.#peer(to, from).set("back", quality);
@@ -76,25 +76,22 @@ export class Network {
     this.#node(name).clients.set(direction, quality);
   }
 
-  /** Returns how many connections broke. */
+  /** Returns the number of connections broken. */
   dropPeer(one: string, other: string): number {
     return this.#peer(one, other).drop() + this.#peer(other, one).drop();
   }
 
-  /** Returns how many connections broke. */
+  /** Returns the number of connections broken. */
   dropClient(name: string): number {
     return this.#node(name).clients.drop();
   }
 
-  /** How often something had to wait on any of the ways, until now. */
+  /** Returns how often data has had to wait on any link so far. */
   held(why: keyof Held): number {
     return this.#links.reduce((sum, { held }) => sum + held[why], 0);
   }
 
-  /**
-   * Everything passes again. What waited behind a cut comes late, as after a short cut; or its connections break, as after a
-   * long one.
-   */
+  /** Clears all faults. Queued data is delivered late, or with `dropHeld` its connections are broken. */
   heal({ dropHeld }: { readonly dropHeld: boolean }): void {
     for (const link of this.#links) {
       if (dropHeld) link.drop({ onlyHolding: true });

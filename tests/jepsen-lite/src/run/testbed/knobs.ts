@@ -2,7 +2,7 @@ import type { Random } from "@raftkv/kit";
 
 const KIB = 1024;
 
-/** Of every cluster here: elections that a machine with other work does not start by itself. */
+/** The election timeout is long enough that a busy machine does not cause spurious elections. */
 export const ELECTION_TIMEOUT_MS = 800;
 const CALM = {
   RAFTKV_ELECTION_TIMEOUT_MS: String(ELECTION_TIMEOUT_MS),
@@ -10,10 +10,7 @@ const CALM = {
   RAFTKV_LOG_LEVEL: "info",
 };
 
-/**
- * Small segments, caches and limits: segments are rotated, stores checkpointed and logs cut every few seconds, and whoever was away
- * for a moment needs a snapshot.
- */
+/** Picks small limits, so that segment switches, checkpoints and compactions happen every few seconds. */
 function churn(random: Random): Readonly<Record<string, string>> {
   const keep = random.pick([10, 100, 400]);
   return {
@@ -29,23 +26,22 @@ function churn(random: Random): Readonly<Record<string, string>> {
   };
 }
 
-/** On a disk of a few hundred MiB: what all nodes keep free there, each for itself. */
+/** Scales the free-space reserve down for a shared disk of a few hundred MiB. */
 const SMALL_DISK = { RAFTKV_SPACE_RESERVE_BYTES: "48MiB", RAFTKV_WAL_SEGMENT_BYTES: "1MiB" };
 
-/** A log of several segments: damage in any but the newest is none that a crash leaves (W3). */
+/** The log needs several segments, since damage in the newest one looks like a torn tail (W3). */
 const SHORT_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: String(32 * KIB) };
 
-/** Where nothing damages a store, damage is a finding, and must not heal unseen. */
+/** Unless a nemesis damages stores on purpose, damage is a bug, and healing must not hide it. */
 const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
 
 export interface Wanted {
   readonly withChurn: boolean;
   readonly onSmallDisk: boolean;
-  /** Logs and stores are to be damaged. */
+  /** Whether a nemesis will damage logs and stores. */
   readonly withDamage: boolean;
 }
 
-/** The settings of the nodes. */
 export function nodeSettings(
   { onSmallDisk, withChurn, withDamage }: Wanted,
   random: Random,

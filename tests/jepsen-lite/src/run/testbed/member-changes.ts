@@ -5,20 +5,19 @@ import type { Testbed } from "./testbed.js";
 
 const CALL_MS = 5_000;
 const AGAIN_MS = 400;
-/** Each step of a change, with faults all the while; they end, and nothing is done in vain. */
+/** The limit for each step of a change. It is long because a step may have to outlast several faults. */
 const STEP_MS_MAX = 240_000;
 
-/** How a member comes to another one's place. */
 export interface Swap {
   readonly name: string;
   readonly leaving: string;
-  /** Added before the other one is removed. */
+  /** Whether the new member is added before the old one is removed. */
   readonly addFirst: boolean;
-  /** Started before it is added. */
+  /** Whether the new node is started before it is added. */
   readonly startFirst: boolean;
 }
 
-/** Changes the members as an operator would who keeps at it until it is done, whatever goes wrong meanwhile. */
+/** Changes the membership like a persistent operator, retrying each step until it succeeds. */
 export class MemberChanges {
   readonly #cluster: Testbed;
   readonly #underway = new Set<Promise<void>>();
@@ -30,7 +29,7 @@ export class MemberChanges {
     this.#added = cluster.names.length;
   }
 
-  /** What is being done, or was last. */
+  /** The current or most recent step. */
   get step(): string {
     return this.#step;
   }
@@ -40,7 +39,7 @@ export class MemberChanges {
     return `n${this.#added}`;
   }
 
-  /** A new member, with an empty directory, in the place of one. Resolves when it votes and the other one is none any more. */
+  /** Replaces `leaving` with a new, empty node. Resolves when the new node votes and the old one is removed. */
   swap({ addFirst, leaving, name, startFirst }: Swap): Promise<void> {
     return this.#begin(async () => {
       await this.#cluster.switchOffRemoved();
@@ -50,7 +49,7 @@ export class MemberChanges {
     });
   }
 
-  /** One that is down for good goes, and comes again under its name and at its address, with an empty directory. */
+  /** Removes a dead member, and adds it again with the same name and address and an empty directory. */
   replace(name: string): Promise<void> {
     return this.#begin(async () => {
       this.#cluster.loseDisk(name);
@@ -60,7 +59,7 @@ export class MemberChanges {
     });
   }
 
-  /** Leader leases with this margin, or none (`null`): the log says so for all members, and it takes as much patience. */
+  /** Enables leader leases with this margin, or disables them for null. It retries like a membership change. */
   setLeases(marginPercent: number | null): Promise<void> {
     const what = `leases are switched ${marginPercent === null ? "off" : "on"}`;
     return this.#begin(() =>
@@ -71,7 +70,7 @@ export class MemberChanges {
     );
   }
 
-  /** Resolves when every change that was begun is done, or has become a finding. */
+  /** Resolves when every change has completed or has been reported as a finding. */
   async settled(): Promise<void> {
     await Promise.all(this.#underway);
     this.#step = "who was removed ends";
@@ -114,7 +113,7 @@ export class MemberChanges {
     this.#cluster.removed(name);
   }
 
-  /** Asks again and again: what is done already is done (C1). */
+  /** Retries `act` until it succeeds. This is safe because membership changes are idempotent (C1). */
   async #insist(what: string, act: (client: Client) => Promise<true | null>): Promise<void> {
     this.#step = what;
     const { broken, processes } = this.#cluster;

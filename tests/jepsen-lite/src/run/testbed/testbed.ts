@@ -13,41 +13,40 @@ import { Network } from "../network/network.js";
 
 export interface TestbedOptions {
   readonly nodes: number;
-  /** Data directories and logs. It stays the caller's. */
+  /** The directory for data and logs. The caller is responsible for deleting it. */
   readonly dir: string;
   readonly env: NodeJS.ProcessEnv;
-  /** The compiled shim of the disks that lose power; `null`: ordinary ones. */
+  /** The compiled power-loss shim, or null for ordinary disks. */
   readonly shim: string | null;
-  /** What the data directories are on; `null`: they are in `dir`, on whatever that is on. It stays the caller's. */
+  /** The file system for the data directories, or null to keep them in `dir`. The caller unmounts it. */
   readonly disk: SmallFileSystem | null;
 }
 
-/** Starting on a machine that has much else to do. */
+/** The limit is generous because the machine may be busy. */
 const STARTING = { limitMs: 120_000, everyMs: 100 };
-/** A graceful end writes a checkpoint first. */
+/** A graceful shutdown needs time to write a checkpoint. */
 const GRACE_MS = 20_000;
-/** How a node ends that the cluster has removed. */
 const REMOVED_EXIT = 77;
 const MIB = 1024 * 1024;
 
 /**
- * What the nemeses act on: the network and the disks around the `processes`, and the record of which nodes are members and
- * which may end. A node that ends without being told to is a finding.
+ * The cluster that the nemeses act on: the node processes with their network, disks and clocks. It tracks the
+ * membership, and reports any unexpected exit as a finding.
  */
 export class Testbed {
   readonly network = new Network((stranger) => this.find(stranger));
   readonly processes: NodeProcesses;
   readonly changes: MemberChanges;
   readonly clocks: WallClocks;
-  /** What the nodes must not do, and did: as to end by themselves. */
+  /** The problems found so far, such as unexpected exits. */
   readonly findings: string[] = [];
   #names: readonly string[];
-  /** Who is removed, or about to be: they end, and say why. */
+  /** The nodes that have been removed or are being removed. They are allowed to exit with `REMOVED_EXIT`. */
   readonly #leaving = new Set<string>();
-  /** Who has no disk at the moment. */
+  /** The nodes that currently have no data directory. */
   readonly #without = new Set<string>();
   #lostDisk: string | null = null;
-  /** Whom the last change of the members switched off. */
+  /** The removed nodes that the previous membership change killed. */
   #switchedOff: readonly string[] = [];
   readonly #broken = new AbortController();
   #closed = false;
@@ -95,17 +94,17 @@ export class Testbed {
     return cluster;
   }
 
-  /** The members, and who is about to be one: as soon as they run, and until they are removed. */
+  /** The current members. A joining node is included as soon as it runs. */
   get names(): readonly string[] {
     return this.#names;
   }
 
-  /** Those that nobody is about to remove. */
+  /** The members that are not being removed. */
   get staying(): readonly string[] {
     return this.#names.filter((name) => !this.#leaving.has(name));
   }
 
-  /** Aborted with the first finding: there is nothing more to wait for. */
+  /** Aborted at the first finding, so that all waits can give up. */
   get broken(): AbortSignal {
     return this.#broken.signal;
   }
@@ -119,7 +118,7 @@ export class Testbed {
     return this.names.map((name) => this.endpoint(name));
   }
 
-  /** For clients: through the network. */
+  /** Returns the node's proxied client address. */
   endpoint(name: string): string {
     return this.network.clientAddress(name);
   }
@@ -128,7 +127,7 @@ export class Testbed {
     return this.processes.running(name);
   }
 
-  /** Starts it if it does not run, and makes it go on if it was paused; not one whose disk is gone. */
+  /** Starts or resumes the node, unless it has lost its disk. */
   start(name: string): void {
     this.processes.resume(name);
     if (this.running(name) || this.#without.has(name) || this.#closed) return;
@@ -136,7 +135,7 @@ export class Testbed {
     void this.processes.ended(name).then((ended) => this.#note(name, ended));
   }
 
-  /** Starts it, and waits for its end, as it should refuse to serve. `null`: it serves all the same. */
+  /** Starts a node that should refuse to run, and returns how it exited. Returns null if it serves anyway. */
   async endOf(name: string): Promise<Ended | null> {
     if (this.#closed) return null;
     this.processes.spawn(name);
@@ -148,17 +147,16 @@ export class Testbed {
     return this.running(name) ? null : this.processes.ended(name);
   }
 
-  /** From now on it may end as one that was removed, and at the end it must. */
+  /** Marks the node as leaving. From now on it may exit as removed, and by the end of the run it must. */
   expectRemoval(name: string): void {
     this.#leaving.add(name);
   }
 
-  /** It is no member any more. */
   removed(name: string): void {
     this.#names = this.#names.filter((other) => other !== name);
   }
 
-  /** Its disk goes, and what was on it is kept for whoever wants to know, until the next one goes. It does not run. */
+  /** Takes away a stopped node's data directory. The most recently lost directory is kept for debugging. */
   loseDisk(name: string): void {
     this.#without.add(name);
     if (this.#lostDisk !== null) rmSync(this.#lostDisk, { recursive: true, force: true });
@@ -168,7 +166,7 @@ export class Testbed {
     this.#disks.get(name)?.remove();
   }
 
-  /** An address and an empty directory for one that is to join. What cuts off `beside` now cuts off the new one as well. */
+  /** Gives a new node an address and an empty directory. It inherits the current network faults of `beside`. */
   async prepare(name: string, beside: string | null): Promise<void> {
     await this.processes.prepareToJoin(name);
     await this.#place(name, beside);
@@ -176,7 +174,7 @@ export class Testbed {
     this.#without.delete(name);
   }
 
-  /** Starts one that was prepared. Resolves when it answers; from then on it is one of the names. */
+  /** Starts a prepared node, waits until it answers, and adds it to `names`. */
   async join(name: string): Promise<void> {
     if (this.broken.aborted) return;
     this.start(name);
@@ -189,8 +187,8 @@ export class Testbed {
   }
 
   /**
-   * Who was removed before, and still does not know: nobody that it could ask may be left. Its data goes one change later, when no
-   * fault works on it any more: in a long run that of all former members would fill the disk of the nodes.
+   * Kills previously removed nodes that are still running, since no member they know may be left to notify them. Their
+   * data is deleted one change later, when no fault can still be using it, so that a long run does not fill the disk.
    */
   async switchOffRemoved(): Promise<void> {
     const removed = [...this.#leaving].filter((name) => !this.#names.includes(name));
@@ -204,7 +202,7 @@ export class Testbed {
     }
   }
 
-  /** Who was removed has been told so (R25). */
+  /** Waits until every removed node has learned of its removal and exited (R25). */
   async removedEnd(): Promise<void> {
     const still = (): string[] =>
       [...this.#leaving].filter((name) => !this.#names.includes(name) && this.running(name));
@@ -218,28 +216,28 @@ export class Testbed {
     );
   }
 
-  /** All in the same moment. Resolves with those that ran until then. */
+  /** Kills the nodes simultaneously, and returns the names of the nodes that were running. */
   async kill(names: readonly string[]): Promise<string[]> {
     const running = names.filter((name) => this.running(name));
     const ends = await Promise.all(running.map((name) => this.processes.kill(name)));
     return running.filter((_, at) => ends[at]?.signal === "SIGKILL");
   }
 
-  /** Its disk loses what was not synced, or with `random` a part of it. It was killed before. */
+  /** Discards a killed node's unsynced data, or with `random` a part of it. */
   losePower(name: string, random: Random | null): Loss {
     const disk = this.#disks.get(name);
     if (disk === undefined) throw new Error(`the disk of ${name} does not lose power`);
     return disk.cut(random);
   }
 
-  /** Asks it to end, as an operator does; kills it when it does not. False: it did not run. */
+  /** Stops the node gracefully, or kills it after `GRACE_MS`. Returns false if it was not running. */
   async terminate(name: string): Promise<boolean> {
     if (!this.running(name)) return false;
     await this.processes.stop(name, GRACE_MS);
     return true;
   }
 
-  /** Takes all room on the disk of the nodes but so much. */
+  /** Fills the nodes' disk until only `leftMib` are free. */
   async fillDisk(leftMib: number): Promise<void> {
     await this.#small?.fill(leftMib * MIB);
   }
@@ -248,22 +246,22 @@ export class Testbed {
     this.#small?.empty();
   }
 
-  /** Who leads in the highest term, as far as somebody says so at once; the network of the clients is passed by. */
+  /** Returns the node that reports itself leader in the highest term, if any. This bypasses the proxies. */
   async leader(): Promise<string | null> {
     const statuses = await Promise.all(this.names.map((name) => this.processes.look(name)));
     return leaderAmong(statuses)?.name ?? null;
   }
 
-  /** Everything runs and passes again. Resolves with when it is so, not when the cluster serves. */
+  /** Heals the network and starts all members. It does not wait for the cluster to recover. */
   heal({ dropHeld }: { readonly dropHeld: boolean }): void {
     this.network.heal({ dropHeld });
     for (const name of this.names) this.start(name);
   }
 
   async close(): Promise<void> {
-    // A fault that was given up may still be about to start one.
+    // An abandoned fault may still try to start a node.
     this.#closed = true;
-    // Whoever still waits for something gives it up.
+    // Cancel all pending waits.
     this.#broken.abort();
     await this.processes.close();
     await this.network.close();
@@ -280,7 +278,7 @@ export class Testbed {
   #note(name: string, ended: Ended): void {
     const { code, signal } = ended;
     if (code === REMOVED_EXIT && this.#leaving.has(name)) return;
-    // Neither by a signal of ours, nor as it was asked to: SIGTERM ends one by itself that has only begun to start.
+    // These exits are caused by the testbed. SIGTERM kills a node outright if it has only just started.
     if (signal === "SIGKILL" || signal === "SIGTERM" || code === 0) return;
     this.find(describeEnd(name, ended));
   }

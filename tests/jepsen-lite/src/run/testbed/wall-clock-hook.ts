@@ -1,7 +1,6 @@
-// A node process imports this before all else (--import). Its wall clock is then off by the milliseconds in a file.
+// A node process imports this file first (--import). It shifts `Date.now` by the milliseconds stored in a file.
 import { readFileSync } from "node:fs";
 
-/** The file is not read for every look at the clock. */
 const READ_EVERY_MS = 20;
 
 const file = process.env["RAFTKV_TEST_CLOCK_FILE"];

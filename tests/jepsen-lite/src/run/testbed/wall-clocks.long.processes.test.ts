@@ -36,7 +36,7 @@ describe("three node processes whose wall clocks are set (F11)", () => {
     expect(await metricOf(cluster.endpoint((await cluster.leader()).name), "raftkv_clock_alarm")).to.equal(1);
     await trimmed(moment, await appendNow());
 
-    // Only the wrong clock and a right one are left, and whoever leads has never known a majority.
+    // Leave one wrong clock and one right clock, with a leader that has never seen a majority agree on the time.
     const [other = ""] = cluster.names.filter((each) => each !== name);
     await cluster.kill(other);
     await cluster.restart(name);

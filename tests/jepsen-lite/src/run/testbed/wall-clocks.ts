@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const HOOK = new URL("wall-clock-hook.js", import.meta.url).href;
 
-/** Sets the wall clocks of node processes, also while they run. The machine's own clock is not touched. */
+/** Shifts the wall clocks of node processes, even while they run. The machine's own clock is not changed. */
 export class WallClocks {
   readonly #dir: string;
 
@@ -11,7 +11,7 @@ export class WallClocks {
     this.#dir = dir;
   }
 
-  /** Returns the variables that a node must be started with. `nodeOptions` are the options that it is to have besides. */
+  /** Returns the environment that a node must be started with. `nodeOptions` are kept in NODE_OPTIONS. */
   env(name: string, nodeOptions = process.env["NODE_OPTIONS"] ?? ""): NodeJS.ProcessEnv {
     if (!existsSync(this.#file(name))) this.set(name, 0);
     return { NODE_OPTIONS: `${nodeOptions} --import=${HOOK}`, RAFTKV_TEST_CLOCK_FILE: this.#file(name) };

@@ -4,21 +4,21 @@ import { stoodStillMs } from "./standstills.js";
 import type { Standstill } from "./standstills.js";
 
 /**
- * What a call may take beyond its deadline. The client ends it by a timer, which is on time in a process that runs; who gives up
- * a lock waits half a second more for the cluster to hear of it.
+ * The time by which a call may overrun its deadline. The client's timer should fire on time, but abandoning a lock
+ * request takes up to half a second more to notify the cluster.
  */
 export const LATE_MS_MAX = 2_000;
 
-/** A call that ended behind its deadline, by the clock of the load. */
+/** A call that returned after its deadline. The times are on the load's clock. */
 export interface OverdueCall {
-  /** The method of the client. */
+  /** The name of the client method. */
   readonly name: string;
   readonly timeoutMs: number;
   readonly dueMs: number;
   readonly endMs: number;
 }
 
-/** Sees when the calls of clients end, with whatever. One that never does is found when the load rests. */
+/** Records client calls that return late. A call that never returns is detected by `Load.rest`. */
 export class Deadlines {
   readonly overdue: OverdueCall[] = [];
   readonly #nowMs: () => number;
@@ -27,7 +27,7 @@ export class Deadlines {
     this.#nowMs = nowMs;
   }
 
-  /** The same client, or transaction of one, with calls that are seen. @param timeoutMs of those that name no deadline. */
+  /** Wraps a client or transaction so that its calls are timed. `timeoutMs` is the default deadline. */
   watch<T extends Client | Txn>(caller: T, timeoutMs: number): T {
     return new Proxy(caller, {
       get: (target, name) => {
@@ -36,7 +36,7 @@ export class Deadlines {
         return (...given: unknown[]): unknown => {
           const result: unknown = Reflect.apply(member, target, given);
           if (result instanceof Txn) return this.watch(result, timeoutMs);
-          // Closing has no deadline. The ranges that are read here are one page each.
+          // `close` has no deadline. A range read has one per page, but the workloads read only one page.
           if (result instanceof Promise && name !== "close")
             this.#time(String(name), timeoutOf(given) ?? timeoutMs, result);
           return result;
@@ -55,22 +55,22 @@ export class Deadlines {
   }
 }
 
-/** Options are what a method takes last. */
+/** Every client method takes its options as the last argument. */
 function timeoutOf(given: readonly unknown[]): number | undefined {
   return (given.at(-1) as RequestOptions | null | undefined)?.timeoutMs;
 }
 
-/** How long behind its deadline a call ended, without the time in which its client could do nothing. */
+/** Returns how late a call was, excluding any time in which this process was stalled. */
 function lateMs({ dueMs, endMs }: OverdueCall, standstills: readonly Standstill[]): number {
   return endMs - dueMs - stoodStillMs(standstills, { start: dueMs, end: endMs });
 }
 
-/** The longest that a call took beyond its deadline, milliseconds; 0: none did. */
+/** Returns the largest overrun of any call, or 0 if there was none. */
 export function latestMs(overdue: readonly OverdueCall[], standstills: readonly Standstill[]): number {
   return Math.round(overdue.reduce((most, call) => Math.max(most, lateMs(call, standstills)), 0));
 }
 
-/** Answers that came long after their deadline. */
+/** Returns a finding if any call overran its deadline by more than `LATE_MS_MAX`. */
 export function brokenDeadlines(
   overdue: readonly OverdueCall[],
   standstills: readonly Standstill[],

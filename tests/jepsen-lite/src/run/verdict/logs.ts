@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const LEADS = /"msg":"leader in term (\d+),/g;
 
-/** What the nodes' logs alone tell: two led in one term, and no client may have met both (R1). */
+/** Searches the nodes' logs for two leaders in one term (R1), which clients might never notice. */
 export function twoLeaders(dir: string): string[] {
   const leaders = new Map<string, string>();
   const findings = new Set<string>();

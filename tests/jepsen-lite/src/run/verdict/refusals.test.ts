@@ -6,7 +6,7 @@ import type { Refusal, Trouble } from "./refusals.js";
 
 const FAULT: Trouble = { start: 10_000, end: 20_000 };
 
-/** What is said of one operation that ended then. */
+/** Returns the refusals found for a single operation that ended at `endMs`. */
 function judged(
   endMs: number,
   { error = "UNAVAILABLE", op = "read" }: { error?: string | null; op?: Operation["op"] } = {},
@@ -23,7 +23,7 @@ describe("refusals", () => {
     assert.deepEqual(judged(90_000, {}, [FAULT, { start: 30_000, end: null }]), []);
     const refusal = { workload: "register", op: "read", code: "UNAVAILABLE" } as const;
     assert.deepEqual(judged(22_500), [{ ...refusal, atMs: 22_500, sinceMs: 2_500 }]);
-    // A fault that is still to come explains nothing.
+    // A fault cannot excuse an error that happened before it.
     assert.deepEqual(judged(9_000), [{ ...refusal, atMs: 9_000, sinceMs: 9_000 }]);
   });
 

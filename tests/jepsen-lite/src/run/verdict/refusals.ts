@@ -4,36 +4,35 @@ import { ELECTION_TIMEOUT_MS } from "../testbed/knobs.js";
 import { TIMEOUT_MS } from "../load.js";
 import type { Span } from "../load.js";
 
-/** Nodes that were killed serve again, also when all start at one time. */
+/** The time that killed nodes need to serve again, even if all start at once. */
 const START_MS = 3_000;
-/** A voter waits for less than two election timeouts, and once more when the votes were split. */
+/** An election starts within two election timeouts, and may be repeated once after a split vote. */
 const ELECTION_MS = 2 * 2 * ELECTION_TIMEOUT_MS;
-/** A client stays for so long with a node that says nothing (`silenceTimeoutMs`). */
+/** The time that a client waits before leaving a silent node (`silenceTimeoutMs`). */
 const SILENCE_MS = 2_500;
-/** The longest of all: an appender's batch has twice the time of other calls. */
+/** The longest deadline in use. An appender's batch gets twice the usual timeout. */
 const DEADLINE_MS = 2 * TIMEOUT_MS;
 
 /**
- * For so long after a fault an error may be its doing: the cluster comes back, clients find it, and what was asked just before
- * that comes to its deadline.
+ * Errors are excused for this long after a fault. It covers the restart, an election, the clients' failover, and the
+ * deadline of a request sent just before that.
  */
 export const GRACE_MS = START_MS + ELECTION_MS + SILENCE_MS + DEADLINE_MS;
 
-/** What explains errors, while it lasts and for the grace after it. */
+/** A period that excuses errors, both while it lasts and for `GRACE_MS` afterwards. */
 export type Trouble = Pick<ReportFault, "start" | "end">;
 
-/** An operation that ended with an error while no fault was active. */
+/** An operation that failed while no fault was active. */
 export interface Refusal {
   readonly workload: string;
   readonly op: Operation["op"];
   readonly code: string;
-  /** When it ended. */
   readonly atMs: number;
-  /** From the end of the last trouble, or the run's beginning, until then. */
+  /** The time since the end of the last trouble, or since the start of the run. */
   readonly sinceMs: number;
 }
 
-/** `history` and `spans` go by the same numbers. */
+/** `history` and `spans` must have the same indexes. */
 export function refusalsOf(
   history: readonly Operation[],
   spans: readonly Span[],
@@ -48,12 +47,12 @@ export function refusalsOf(
   });
 }
 
-/** Whoever waits for a lock in vain was kept from it by its holder. */
+/** A lock request that times out is normal, because another client may hold the lock. */
 function isTaken(op: Operation["op"], code: string): boolean {
   return op === "acquire" && code === "TIMEOUT";
 }
 
-/** A healthy cluster refuses nothing. */
+/** Returns a finding if any operation failed after the grace period, when the cluster should be healthy. */
 export function unexplained(refusals: readonly Refusal[]): string[] {
   const own = refusals.filter(({ sinceMs }) => sinceMs > GRACE_MS);
   const [first] = own;
@@ -64,7 +63,7 @@ export function unexplained(refusals: readonly Refusal[]): string[] {
   ];
 }
 
-/** By code: how many, and how far from a fault. */
+/** Summarizes each error code with its count and its longest distance from a fault. */
 export function describeRefusals(refusals: readonly Refusal[]): string {
   const codes = new Map<string, number[]>();
   for (const { code, sinceMs } of refusals) codes.set(code, [...(codes.get(code) ?? []), sinceMs]);

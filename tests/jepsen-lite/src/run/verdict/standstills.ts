@@ -1,16 +1,16 @@
 const LOOK_MS = 100;
-/** Less than this is what the process does beside: checks, and collecting garbage. */
+/** Shorter pauses are normal, and come from checks and garbage collection. */
 const STOOD_MS_MIN = 500;
 
-/** By the clock of the load, milliseconds. */
+/** A stall of the clients' process, in milliseconds on the load's clock. */
 export interface Standstill {
   readonly start: number;
   readonly end: number;
 }
 
 /**
- * When the process that all clients are in did nothing: it was stopped, or got no processor. What a client did not hear then, and
- * could not end in time, is nobody's fault.
+ * Detects periods in which the clients' process was stopped or starved of CPU. Errors and late answers caused by such a
+ * period are not blamed on raftkv.
  */
 export class Standstills {
   readonly found: Standstill[] = [];
@@ -24,7 +24,7 @@ export class Standstills {
     this.#timer = setInterval(() => this.look(), LOOK_MS);
   }
 
-  /** Whether it was long since the last look, which comes by itself in a process that runs. */
+  /** Records a standstill if too much time has passed since the previous timer tick. */
   look(): void {
     const nowMs = this.#nowMs();
     if (nowMs - this.#lastMs >= STOOD_MS_MIN) this.found.push({ start: this.#lastMs, end: nowMs });
@@ -37,7 +37,7 @@ export class Standstills {
   }
 }
 
-/** How much of a time the process stood still, milliseconds. */
+/** Returns how much of the given period was spent in standstills. */
 export function stoodStillMs(standstills: readonly Standstill[], { end, start }: Standstill): number {
   return standstills.reduce(
     (sum, one) => sum + Math.max(Math.min(one.end, end) - Math.max(one.start, start), 0),

@@ -6,7 +6,7 @@ import { judgeRun } from "./verdict.js";
 
 const KILL = { kind: "kill", label: "kill -9 of n1", start: 5_000, end: 6_000, hadEffect: true };
 
-/** A minute into a run that has nothing else to be judged: one operation was refused, if so. */
+/** Returns a one-minute run with a single operation, which fails if `wasRefused` is set. */
 async function recorded(wasRefused: boolean, changes: Partial<Recorded> = {}): Promise<Recorded> {
   const load = new Load(() => [], performance.now() - 60_000);
   await load.ask("register", load.newProcess(), { op: "write", key: "k", value: 1 }, async () => {

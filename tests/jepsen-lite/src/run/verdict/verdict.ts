@@ -18,11 +18,11 @@ export interface WorkloadVerdict {
   readonly answered: number;
   readonly unknown: number;
   readonly failed: number;
-  /** The longest stretch without an answer, milliseconds. */
+  /** The longest time between two answers. */
   readonly longestStallMs: number;
 }
 
-/** What `results.json` holds. */
+/** The contents of `results.json`. */
 export interface RunVerdict {
   readonly ok: boolean;
   readonly seed: number;
@@ -35,12 +35,12 @@ export interface RunVerdict {
   readonly unknown: number;
   readonly failed: number;
   readonly errors: Readonly<Record<string, number>>;
-  /** Those that ended operations while no fault was active. */
+  /** The operations that failed while no fault was active. */
   readonly refusals: readonly Refusal[];
   readonly faults: Readonly<Record<string, number>>;
   readonly effects: Effects;
   readonly longestStallMs: number;
-  /** The longest that a call of a client took beyond its deadline. */
+  /** The largest overrun of a client call's deadline. */
   readonly latestMs: number;
   readonly hashes: Readonly<Record<string, string>>;
   readonly findings: readonly string[];
@@ -53,7 +53,7 @@ export interface Judged {
   readonly history: readonly Operation[];
 }
 
-/** Lets every check speak. Only a run without a finding, in which each workload did enough, is a pass. */
+/** Runs all checks. A run passes if there are no findings and every workload completed enough operations. */
 export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   const history = run.load.history();
   const findings = [...run.findings];
@@ -70,7 +70,7 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
     return verdict;
   });
   const effects = effectsOf(run.nemeses, run.faults);
-  // What broke a run off says why the faults had no turn.
+  // An aborted run already has a finding that explains why faults were skipped.
   if (run.findings.length === 0) findings.push(...untested(effects));
   const troubles = [...run.faults, ...run.unrest, ...run.standstills];
   const refusals = refusalsOf(history, run.load.spans, troubles);
@@ -99,7 +99,7 @@ export function judgeRun(run: Recorded, arguments_: RunArguments): Judged {
   return { verdict, offending, history };
 }
 
-/** A checker that throws has met a history that it does not understand: no pass. */
+/** If a checker throws, it did not understand the history, so the result is undecided. */
 function judgeOne(judge: () => Judgement): Judgement {
   try {
     return judge();
@@ -136,7 +136,7 @@ function countsOf(history: readonly Operation[]) {
   };
 }
 
-/** Between two answers, at most. */
+/** Returns the longest time between two answers in the selected workloads. */
 function stallOf({ load }: Recorded, isMeant: (workload: string) => boolean): number {
   const history = load.history();
   const ends = load.spans.flatMap(({ endMs, workload }, id) =>

@@ -13,8 +13,8 @@ const STEPS_MAX = 4;
 const PROCESSES = 6;
 
 /**
- * Transactions over several lists. A list is a key with its elements behind one another: a transaction reads the lists, and
- * appends where they have not changed since. One that meets a change is no transaction of the history: nothing happened.
+ * Runs list-append transactions. Each list is stored in one key, so an append reads the list and writes it back if it
+ * is unchanged. An attempt that loses this race has no effect and is retried.
  */
 export const append: Workload = {
   name: "append",
@@ -39,7 +39,7 @@ export const append: Workload = {
   },
 };
 
-/** Elements count up per key: each is appended once. */
+/** Generates steps. Elements count up per key, so each is appended only once. */
 class Lists {
   readonly #next = Array.from({ length: KEYS_AT_ONCE }, () => 0);
 
@@ -53,7 +53,7 @@ class Lists {
   }
 }
 
-/** Somebody else appended meanwhile: this attempt did nothing. */
+/** The number of attempts before a transaction that keeps conflicting is abandoned. */
 const MAX_ATTEMPTS = 4;
 
 function process({ load, pauseMs, random: all }: Stage, lists: Lists, client: Client): void {
@@ -79,7 +79,7 @@ async function run(client: Client, steps: readonly Step[]): Promise<Step[]> {
     const appended = new Map([...before].map(([key, { text }]) => [key, text]));
     for (const [kind, key, element] of steps)
       if (kind === "append") appended.set(key, `${appended.get(key) ?? ""} ${element}`);
-    // Reads see what was there before the transaction: its own appends are added below.
+    // The gets see the state before the transaction. `answered` adds the transaction's own appends.
     const parts: Part[] = [
       ...keys.map((key) => get(key)),
       ...[...appended].map(([key, text]) => put(key, text)),

@@ -8,12 +8,12 @@ import type { Stage, Workload } from "./workload.js";
 
 const STREAMS = 2;
 const PIPELINE_SIZE = 6;
-/** Submitted and not answered: some wait for their place in the pipeline. */
+/** This exceeds the pipeline size, so that some appends have to wait for a slot. */
 const UNDER_WAY_MAX = 8;
 const ELEMENTS_OF_APPENDER = 150;
 const LOG = "appender";
 
-/** Streams of elements, several under way at a time; the store's revisions tell their order. */
+/** Appends elements through pipelined appenders, and uses the revisions to verify their order. */
 export const appender: Workload = {
   name: "appender",
   about: "pipelined appenders: in order, nothing lost or repeated",
@@ -35,7 +35,7 @@ export const appender: Workload = {
   },
 };
 
-/** One appender after the other, each with a log of its own: a new one when the old one is long, or has failed. */
+/** Runs a series of appenders, each with its own log. An appender is replaced when it fails or its log is full. */
 function stream({ load, pauseMs, random: all }: Stage, client: Client, names: string[]): void {
   const random = all.fork();
   const free = Array.from({ length: UNDER_WAY_MAX }, () => load.newProcess());
@@ -66,7 +66,7 @@ function stream({ load, pauseMs, random: all }: Stage, client: Client, names: st
   });
 }
 
-/** Looks at the logs of the time. */
+/** Reads the logs that are currently being written. */
 function reader({ load, pauseMs, random: all }: Stage, client: Client, names: readonly string[]): void {
   const random = all.fork();
   const process = load.newProcess();
@@ -78,7 +78,7 @@ function reader({ load, pauseMs, random: all }: Stage, client: Client, names: re
   });
 }
 
-/** In the order of the store's revisions. What was put twice is told twice. */
+/** Returns the elements in revision order. An element that was put twice appears twice. */
 async function log(client: Client, key: string): Promise<{ entries: (readonly [string, number])[] }> {
   const { entries } = await client.getRange({ prefix: `${key}/` });
   const name = key.slice(LOG.length + 1);

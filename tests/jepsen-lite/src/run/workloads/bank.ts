@@ -14,7 +14,7 @@ const READS = 0.3;
 const ATTEMPTS_MAX = 4;
 const PREFIX = "bank/";
 
-/** Transfers between accounts, each a transaction, and reads of them all. */
+/** Transfers money between accounts in transactions, and reads all balances together. */
 export const bank: Workload = {
   name: "bank",
   about: "transfers between accounts: the sum stays, and nobody is in debt",
@@ -36,7 +36,7 @@ export const bank: Workload = {
   },
 };
 
-/** Before anything else; doing it again does no harm then. */
+/** Creates the accounts. No transfer has run yet, so it is safe to retry. */
 async function open(client: Client): Promise<void> {
   for (;;) {
     try {
@@ -82,7 +82,7 @@ interface Order {
   readonly amount: number;
 }
 
-/** @throws {NothingDone} others changed the accounts each time. */
+/** @throws {NothingDone} if every attempt conflicts with another transfer. */
 async function transfer(client: Client, { amount, from, to }: Order): Promise<boolean> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const [source, target] = await Promise.all([client.get(from), client.get(to)]);

@@ -8,15 +8,15 @@ import { judgement, lookAtAll } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "calendar";
-/** Things with the first lifetime go during the run. Those with the second outlast it, though not a jump of a year. */
+/** Short-lived items expire during the run. Long-lived ones outlast the run, but not a clock jump of a year. */
 const SHORT_MS = 3_000;
 const LONG_MS = 2 * 86_400_000;
-/** The processes of one machine read one clock. A timestamp has whole milliseconds. */
+/** All processes share the machine's clock, so this only has to cover rounding to milliseconds. */
 const DRIFT_RATIO = 0.01;
-/** Once all is healed, whatever is overdue goes within this time. A wrong timestamp would keep it for years. */
+/** After healing, overdue items must expire within this time. A wrong timestamp would keep them for years. */
 const HEALED_MS_MAX = 30_000;
 
-/** Makes something that is to stay for `lifeMs`, and returns a function that looks for it. */
+/** Creates an item that lives for `lifeMs`, and returns a function that tests whether it still exists. */
 type Maker = (client: Client, name: string, lifeMs: number) => Promise<() => Promise<boolean>>;
 
 const MAKERS: Readonly<Record<string, Maker>> = {
@@ -36,10 +36,10 @@ interface Made {
   readonly isThere: () => Promise<boolean>;
 }
 
-/** The last look needs the keys and records that its run has made. */
+/** The items that each run has created, for its final reads. */
 const MADE = new WeakMap<Load, Map<string, Made>>();
 
-/** Keys with a time to live and records with an age limit are judged as leases that nobody renews (F11). */
+/** Checks keys with a TTL and records with an age limit, by treating them as leases that are never renewed (F11). */
 export const calendar: Workload = {
   name: NAME,
   about: "keys and records that go by their age: none early, and none stays once the clocks are right",
@@ -101,7 +101,7 @@ function process(
       names.push(key);
       return { returnMs: load.nowMs() };
     });
-    // The last thirty were made within about the short lifetime.
+    // The last 30 items span roughly the short lifetime, so these reads fall around their expiry.
     for (const earlier of [names.at(-1 - random.below(30)), names.at(-1 - random.below(30))]) {
       const { isThere } = made.get(earlier ?? "") ?? {};
       if (earlier !== undefined && isThere !== undefined)

@@ -9,8 +9,8 @@ const PROCESSES = 4;
 const READS = 0.2;
 
 /**
- * A key's version counts its puts, and a put that is carried out twice counts twice: the client sends a put again, over broken
- * connections and to other leaders, until its deadline (F3).
+ * Uses a key's version to count its puts. The client retries a put across broken connections and leader changes, and a
+ * put that was applied twice would count twice (F3).
  */
 export const counter: Workload = {
   name: "counter",

@@ -5,13 +5,13 @@ import { ofOneNode } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "deletion";
-/** A deletion of so many keys takes many ticks, so reads pass it. */
+/** Deleting this many keys takes many ticks, so reads can overtake the deletion. */
 const KEYS = 20_000;
 const KEYS_PER_TXN = 1_000;
-/** Writes wait for the deletion, and so do reads once a member has finished it. */
+/** Writes wait for the deletion, and so do reads once any member has finished it. */
 const PATIENT = { timeoutMs: 15_000 } as const;
 
-/** The prefix that is read. Its first and last key are written together, and their number is the value of a register. */
+/** The prefix being read. Its first and last keys are written together, and their count acts as a register. */
 interface Round {
   prefix: string | null;
 }
@@ -46,7 +46,7 @@ function fillAndDelete({ load, pauseMs, random }: Stage, round: Round, client: C
     const prefix = `${NAME}/${rounds++}/`;
     for (let from = 0; from < KEYS && !load.isEnding; from += KEYS_PER_TXN) {
       const keys = Array.from({ length: KEYS_PER_TXN }, (_, at) => `${prefix}k${from + at}`);
-      // Nobody reads these, so a batch may be missing or come late.
+      // These filler keys are never read, so a batch may fail or arrive late.
       await putAll(keys).catch((error: unknown) => {
         if (!(error instanceof RaftKvError)) throw error;
       });
@@ -71,7 +71,7 @@ function read({ load, pauseMs, random: all }: Stage, round: Round, clientOf: () 
   });
 }
 
-/** It reads the last key only, which stands for both. */
+/** Counts only the last key, and doubles the result to represent both ends. */
 async function byRange(client: Client, prefix: string): Promise<number> {
   return 2 * (await client.count({ prefix: endsOf(prefix)[1] }));
 }

@@ -5,13 +5,13 @@ import type { Random } from "@raftkv/kit";
 import { TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
 
-/** docs/etcd.md promises that a write had no effect after any other error of the server. */
+/** docs/reference/etcd.md promises that a write had no effect after any server error except a timeout. */
 const SERVER_ERROR = /^(?:etcdserver|raftkv): (?!request timed out)/;
-/** Each call goes to another member with this chance. */
+/** The probability that a call first switches to another member. */
 const MOVES = 0.05;
 const PROBE = { key: Uint8Array.of(0), serializable: true } as const;
 
-/** One etcd client's way to the cluster. It talks to one member, and takes any other when that fails, and now and then. */
+/** An etcd client that talks to one member at a time. It switches after an error, and occasionally at random. */
 export class EtcdMember {
   readonly #load: Load;
   readonly #random: Random;
@@ -35,14 +35,14 @@ export class EtcdMember {
     return this.#connected.client;
   }
 
-  /** @throws {RaftKvError} whose code tells the history whether the call may have had an effect. */
+  /** @throws {RaftKvError} with a code that indicates whether the call may have had an effect. */
   async call<Request, Response>(
     method: Method<Request, Response, "unary">,
     request: NoInfer<Init<Request>>,
     effect: "reads" | "writes",
   ): Promise<Response> {
     if (this.#random.chance(MOVES)) this.leave();
-    // A write to a member that is down would be of unknown outcome, and many of those leave the check little to judge.
+    // Probe first. Writes to a dead member would have unknown outcomes, and too many of those weaken the check.
     if (effect === "writes" && this.#connected === null) await this.call(KV.Range, PROBE, "reads");
     try {
       return await this.client.call(method, request, { signal: AbortSignal.timeout(this.#timeoutMs) });

@@ -13,7 +13,7 @@ import type { Stage, Workload } from "./workload.js";
 const NAME = "etcd";
 const REGISTERS = "etcd-register/";
 const REGISTERS_AT_ONCE = 3;
-/** Then another key takes its place, which keeps the search for an order short. */
+/** A key is retired after this many operations, which keeps the linearizability search short. */
 const OPERATIONS_OF_REGISTER = 150;
 const VALUES = 6;
 const REGISTER_PROCESSES = 6;
@@ -26,7 +26,7 @@ const END = "etcd0";
 const WATCHED = { key: Buffer.from(START), range_end: Buffer.from(END) } as const;
 const STREAM_MS = [300, 4_000] as const;
 const PROGRESS_EVERY_MS = 100;
-/** So many revisions back the second watch of a stream may begin. */
+/** The second watch of a stream starts at most this many revisions back. */
 const BACK_MAX = 300;
 const LAST_LOOK_MS = 180_000;
 
@@ -51,7 +51,7 @@ export const etcd: Workload = {
         .map((operation) => operation.key),
     ))
       await load.insist(NAME, own, { op: "read", key }, () => read(member, key));
-    // A progress mark at the latest revision makes the check demand every change of the run.
+    // A progress mark at the latest revision makes the checker require every change of the run.
     const until =
       (await member.call(KV.Range, { ...WATCHED, count_only: true }, "reads")).header?.revision ?? 0;
     const last = { process: own, name: "last", from: 1, ms: LAST_LOOK_MS, until };
@@ -144,7 +144,7 @@ function someChanges(random: Random, values: { next: number }): [string, string]
   return [...changes];
 }
 
-/** It resumes behind the last event or progress mark, as clientv3 does, and each time at any member. */
+/** Like clientv3, resumes after the last event or progress mark. Each stream goes to a random member. */
 function watcher({ load, random: all }: Stage, name: string): void {
   const random = all.fork();
   const member = new EtcdMember(load, random);
@@ -169,8 +169,8 @@ interface Wanted {
 }
 
 /**
- * One stream, for `ms` or until its first watch has reached the revision `until`. Returns how far that came. A second watch reads
- * history beside it: a progress mark speaks for all watches of the stream.
+ * Runs one stream for `ms`, or until its first watch reaches revision `until`, and returns the revision reached. A
+ * second watch reads history on the same stream, to test that a progress mark holds for all of its watches.
  */
 async function stream(
   load: Load,
@@ -189,7 +189,7 @@ async function stream(
   };
   let listening: Promise<void> | null = null;
   const asks = watches.map(({ from, name, process }, at) => {
-    // The second watch jumps about, so each of its streams has a name of its own.
+    // The second watch starts at a random revision, so each of its streams needs a unique name.
     const watcher_ = at === 0 ? name : `${name} ${load.spans.length}`;
     const invocation = { op: "watch", key: NAME, watcher: watcher_, start: START, end: END, from } as const;
     return load.ask(NAME, process, invocation, async () => {
@@ -201,7 +201,7 @@ async function stream(
   return reached();
 }
 
-/** @throws {RaftKvError} the stream broke before it told anything. */
+/** @throws {RaftKvError} if the stream breaks before delivering anything. */
 async function listen(
   member: EtcdMember,
   watches: readonly Wanted[],

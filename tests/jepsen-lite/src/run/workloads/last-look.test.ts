@@ -7,7 +7,7 @@ import { append } from "./append.js";
 import { register } from "./register.js";
 import type { Workload } from "./workload.js";
 
-/** Of a cluster that lost everything, and refuses the first request. */
+/** Returns a fake client of a cluster that has lost all data and rejects the first request. */
 function forgetful(): Client {
   let refusals = 1;
   const answer = async <T>(it: T): Promise<T> => {

@@ -8,12 +8,12 @@ import type { Stage, Workload } from "./workload.js";
 
 const PROCESSES = 2;
 const TTL_MS = [500, 4_000] as const;
-/** Clocks of one machine; a hundredth is far more than they differ. */
+/** All processes run on one machine, so their clocks differ by far less than this. */
 const DRIFT_RATIO = 0.01;
-/** Every change of the leader grants all leases their full time again (F5), so faults prolong them; a healed cluster does not. */
+/** Every leader change renews all leases (F5), so expiry is only required once the cluster has healed. */
 const HEALED_MS_MAX = 60_000;
 
-/** Leases that nobody keeps alive: there for their time, and gone for good afterwards. */
+/** Checks that a lease that is never renewed lives for its full TTL, then expires and never returns. */
 export const lease: Workload = {
   name: "lease",
   about: "leases that run out: not before their time, and for good",
@@ -84,7 +84,7 @@ async function isThere(client: Client, id: number): Promise<boolean> {
   }
 }
 
-/** One that is gone already needs no more. */
+/** Ignores a lease that has already expired. */
 async function revoke(client: Client, id: number): Promise<void> {
   try {
     await client.revokeLease(id);

@@ -14,10 +14,10 @@ const PROCESSES = 4;
 const TTL_SECONDS = 2;
 const HELD_MS_MAX = 300;
 const ATTEMPTS_MAX = 4;
-/** How often somebody goes on after it has given the lock away. */
+/** The probability that a client uses its token again after releasing the lock. */
 const LATE = 0.4;
 
-/** Locks that protect a key, which remembers the largest token that it has seen, and refuses smaller ones. */
+/** Uses locks to protect a key that stores the largest fencing token seen and rejects smaller ones. */
 export const lock: Workload = {
   name: "lock",
   about: "locks with fencing tokens: each holder has a larger one, late ones are refused",
@@ -34,11 +34,11 @@ export const lock: Workload = {
   },
 };
 
-/** @throws {Error} another one has the lock, has not begun to give it back, and was not told that it lost it. */
+/** @throws {Error} if the previous holder has neither started releasing the lock nor been notified of losing it. */
 async function take(holders: Map<string, Lock>, held: Lock): Promise<void> {
   const before = holders.get(held.name);
   holders.set(held.name, held);
-  // Whose time is over is told so by a timer, which may be late where this process stood still.
+  // An expired holder is notified by a timer, which may be late if this process stalled, so let timers run.
   await pause(1);
   await new Promise((resolve) => setImmediate(resolve));
   if (held.signal.aborted || holders.get(held.name) !== held) return;
@@ -46,7 +46,7 @@ async function take(holders: Map<string, Lock>, held: Lock): Promise<void> {
     throw new Error(`${held.name} is held twice: with token ${before.token}, and with ${held.token}`);
 }
 
-/** Locks that nobody has begun to give back. */
+/** The locks whose holders have not started releasing them. */
 const isHeld = new WeakSet<Lock>();
 
 function process({ load, random: all }: Stage, client: Client, holders: Map<string, Lock>): void {
@@ -88,7 +88,7 @@ async function use(load: Load, client: Client, own: number, { key, token }: Use)
   }));
 }
 
-/** @throws {NothingDone} others changed it each time. */
+/** @throws {NothingDone} if every attempt conflicts with another write. */
 async function guarded(client: Client, key: string, token: number): Promise<boolean> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const found = await client.get(key);

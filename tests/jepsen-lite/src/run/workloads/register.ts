@@ -5,12 +5,12 @@ import { lookAtAll, ofOneNode } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const KEYS_AT_ONCE = 5;
-/** Then another key takes its place: what stayed open on the old one troubles the search no more. */
+/** A key is retired after this many operations, so that its open operations stop slowing the search. */
 const OPERATIONS_OF_KEY = 150;
 const VALUES = 6;
 const PROCESSES = 6;
 
-/** Reads, writes and compare-and-sets of some keys; half of the readers ask one certain node each. */
+/** Reads, writes and compare-and-sets a few keys. One additional reader is pinned to each node. */
 export const register: Workload = {
   name: "register",
   about: "reads, writes and compare-and-sets per key: linearizable",
@@ -22,7 +22,7 @@ export const register: Workload = {
       const client = clients[at % clients.length] as Client;
       process(stage, keys, async () => client, random.pick([0.3, 0.5]));
     }
-    // Followers answer too: they ask the leader how far they must have read (R18).
+    // Followers also serve linearizable reads, using a read index from the leader (R18).
     for (const at of load.endpoints.keys()) process(stage, keys, ofOneNode(load, at), 1);
   },
   finish({ load }, client) {

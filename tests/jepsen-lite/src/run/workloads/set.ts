@@ -8,7 +8,7 @@ const ELEMENTS_OF_SET = 200;
 const ADDERS = 3;
 const READS = 0.15;
 
-/** Each element is a key of its own: an acknowledged one is in every later read of them all. */
+/** Stores each element as a key. An acknowledged element must appear in every later read of its set. */
 export const set: Workload = {
   name: "set",
   about: "elements that are added, and read together: nothing is lost",
@@ -33,7 +33,7 @@ export const set: Workload = {
 class Elements {
   #next = 0;
 
-  /** The set of the time. */
+  /** The set that is currently being filled. */
   get key(): string {
     return `set/${Math.floor(this.#next / ELEMENTS_OF_SET)}`;
   }
@@ -61,7 +61,7 @@ function process({ load, pauseMs, random: all }: Stage, elements: Elements, clie
   });
 }
 
-/** An element that was put twice is told twice. */
+/** An element that was put twice appears twice in the result. */
 async function members(client: Client, key: string): Promise<{ values: number[] }> {
   const { entries } = await client.getRange({ prefix: `${key}/` });
   const values = entries.flatMap((kv) => {

@@ -9,27 +9,27 @@ import { judgement } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "stream";
-/** Nothing explains a missing record of the first. The second is trimmed, at times right behind its tail. */
+/** The first stream must keep every record. The second is trimmed, sometimes right up to its tail. */
 const KEPT = "stream/kept";
 const TRIMMED = "stream/trimmed";
 const STREAMS = [KEPT, TRIMMED] as const;
 const BATCH_MAX = 4;
 const UNDER_WAY_MAX = 6;
 const FOLLOWERS_OF_STREAM = 2;
-/** A follower leaves after this long, and comes back a little before where it ended: mostly inside a chunk. */
+/** A follower disconnects after this long, and resumes slightly before its last record, usually mid-chunk. */
 const FOLLOW_MS = [300, 6_000] as const;
 const READ_BACK_MAX = 20;
 
-/** What the processes of one run share. */
+/** The state shared by the processes of one run. */
 interface Scene extends Stage {
-  /** The highest next number that an answer told, by stream. */
+  /** The highest next sequence number acknowledged for each stream. */
   readonly tails: Map<string, number>;
-  /** The fences that were set or tried. */
+  /** The fences that were set or attempted. */
   readonly fences: string[];
   bodies(random: Random): string[];
 }
 
-/** Writers of all kinds on two streams, with followers, readers, trims and fences (C11). */
+/** Exercises two streams with every kind of writer, plus followers, readers, trims and fences (C11). */
 export const stream: Workload = {
   name: NAME,
   about: "streams: no record lost or twice, no gap, all followers see the same",
@@ -61,7 +61,7 @@ export const stream: Workload = {
   },
 };
 
-/** Readers would be refused before the first append. */
+/** Creates the stream up front, because reading a missing stream is an error. */
 async function create(load: Load, client: Client, key: string): Promise<void> {
   for (;;) {
     try {
@@ -73,7 +73,7 @@ async function create(load: Load, client: Client, key: string): Promise<void> {
   }
 }
 
-/** A condition that did not hold is an answer. */
+/** Records a failed append condition as a normal answer rather than an error. */
 async function outcome(
   { tails }: Scene,
   key: string,
@@ -89,7 +89,7 @@ async function outcome(
   }
 }
 
-/** Plain, with a number, with the last fence or the one before, or in a transaction. */
+/** Appends sequentially, sometimes with `matchSeq`, with one of the last two fences, or in a transaction. */
 function appendOneByOne(scene: Scene, client: Client, key: string): void {
   const { fences, load, pauseMs, tails } = scene;
   const random = scene.random.fork();
@@ -116,7 +116,7 @@ function appendOneByOne(scene: Scene, client: Client, key: string): void {
   });
 }
 
-/** One writer after the other: a new one when the old one has failed. */
+/** Appends through a pipelined writer, and replaces the writer when it fails. */
 function appendPipelined(scene: Scene, client: Client, key: string): void {
   const { load, pauseMs } = scene;
   const random = scene.random.fork();
@@ -195,7 +195,7 @@ function look({ fences, load, pauseMs, random: all, tails }: Scene, client: Clie
   });
 }
 
-/** Up to the tail, or following for so long. */
+/** Reads up to the tail, or follows the stream for `followMs`. */
 async function read(
   client: Client,
   key: string,

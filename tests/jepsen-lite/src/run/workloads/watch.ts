@@ -10,14 +10,14 @@ const KEYS = 8;
 const CHANGES_MAX = 3;
 const WRITERS = 2;
 const WATCHERS = 3;
-/** A stream is left after this long, and the next one goes on where it ended. */
+/** A watch is closed after this long, and the next one resumes where it stopped. */
 const STREAM_MS = [300, 6_000] as const;
 const LAST_LOOK_MS = 180_000;
 const STORE = "watch";
 const START = "watch/";
 const END = "watch0";
 
-/** Transactions and deletes of some keys, and watches that are left and resumed (F6). */
+/** Changes a few keys while watches are repeatedly closed and resumed (F6). */
 export const watch: Workload = {
   name: "watch",
   about: "watches that are left and resumed: complete, in order, once, atomic",
@@ -29,7 +29,7 @@ export const watch: Workload = {
     for (let at = 0; at < WATCHERS; at += 1) watcher(stage, await load.client(), `w${at}`);
   },
   async finish({ load }, client) {
-    // Everything again, from the first revision on.
+    // Watch the whole history again from the first revision.
     const { entries } = await client.getRange({ prefix: START });
     const newest = Math.max(0, ...entries.map((kv) => kv.modRevision));
     const deadline = load.nowMs() + LAST_LOOK_MS;
@@ -56,7 +56,7 @@ export const watch: Workload = {
   },
 };
 
-/** What a watch is told when it is asked for comes out of the history: what comes later takes another way. @throws {Error} */
+/** Checks that a watch receives a live event, which takes a different code path from historical events. */
 async function isToldLive(load: Load, client: Client): Promise<void> {
   const watched = client.watch({ prefix: START });
   const timer = setTimeout(() => watched.close(), LAST_LOOK_MS);
@@ -115,7 +115,7 @@ function watcher({ load, random: all }: Stage, client: Client, name: string): vo
   });
 }
 
-/** One stream of a watch, until what came is enough or the time is over. */
+/** Runs one watch until `isEnough` returns true or `untilMs` has passed. */
 async function stream(
   load: Load,
   client: Client,

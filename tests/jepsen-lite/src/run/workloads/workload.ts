@@ -4,30 +4,29 @@ import type { Random } from "@raftkv/kit";
 import type { Judgement } from "../../check/judge.js";
 import type { Load } from "../load.js";
 
-/** What a workload is started with. */
 export interface Stage {
   readonly load: Load;
   readonly random: Random;
-  /** Pauses of a process between two turns, milliseconds at most. */
+  /** A process's maximum pause between two operations. */
   readonly pauseMs: number;
 }
 
-/** A kind of load, and what must hold of its history. */
+/** A kind of load, together with the check of its history. */
 export interface Workload {
   readonly name: string;
   readonly about: string;
-  /** It fills disks and holds up the others, so `all` leaves it out. */
+  /** A heavy workload fills disks and delays the others, so `all` excludes it. */
   readonly isHeavy?: true;
-  /** Resolves when its processes go. */
+  /** Resolves when the workload's processes are running. */
   start(stage: Stage): Promise<void>;
-  /** Once all is healed, and nothing else goes on: the last look. */
+  /** Does the final reads, after all faults are healed and the load has stopped. */
   finish?(stage: Stage, client: Client): Promise<void>;
   judge(history: readonly Operation[]): Judgement;
 }
 
 const LOOKS_AT_ONCE = 32;
 
-/** A client that was told of one node alone; of another one when that is no member any more. */
+/** Provides a client that knows only one node. It switches to another node if the membership changes. */
 export function ofOneNode(
   load: Load,
   at: number,
@@ -45,7 +44,7 @@ export function ofOneNode(
   };
 }
 
-/** Looks at each key once, many at a time. */
+/** Calls `look` once for each distinct key, with limited concurrency. */
 export async function lookAtAll(
   load: Load,
   keys: Iterable<string>,
@@ -59,7 +58,7 @@ export async function lookAtAll(
   await Promise.all(Array.from({ length: LOOKS_AT_ONCE }, some));
 }
 
-/** A judgement of findings: what a check says beside `ok`, which also wants something to judge. */
+/** Builds a judgement from a checker's result. `ok` is false without findings if the history was empty. */
 export function judgement(
   history: readonly Operation[],
   ok: boolean,
