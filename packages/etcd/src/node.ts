@@ -1,4 +1,4 @@
-// Version 0.2.0 offered this entry point: all of `@raftkv/node`, with nodes that serve etcd's API. New programs use `raftkv/node`.
+// This 0.2.0 entry point re-exports `@raftkv/node` with etcd's API enabled. New programs use `raftkv/node`.
 import * as plain from "@raftkv/node";
 import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptions } from "@raftkv/node";
 import { etcdApi } from "./api/etcd-api.js";

@@ -13,15 +13,15 @@ import type { CallOfClient, LocalMember } from "./local-member.js";
 
 export interface Reading<Result> {
   readonly linearizable: boolean;
-  /** It takes turns with the ranges of other clients. */
+  /** A large read is scheduled in turn with other clients' range reads. */
   readonly isLarge: boolean;
-  /** The keys that the user must be allowed to read. Without it the read is for root. */
+  /** The keys that the user must be allowed to read. If omitted, the read requires the root role. */
   readonly needs?: Read<Result>["needs"];
-  /** May be run a second time, when the leader's lease ended meanwhile (R19). */
+  /** Performs the read. The node runs it again if the leader's lease expired in the meantime (R19). */
   run(data: ServiceData): Result | Promise<Result>;
-  /** Frees a result that nobody gets. */
+  /** Frees a result that will not be delivered. */
   discard?(result: Result): void;
-  /** About how large the answer is that will be made of it. */
+  /** Estimates the size of the response that will be built from the result. */
   bytesOf?(result: Result): number;
 }
 
@@ -29,10 +29,7 @@ const SKIPPED = Symbol("the call was canceled before the read");
 
 type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status) => void) => void;
 
-/**
- * Makes the requests of one call, one after the other, as promises. They reject with a `StatusError`, and at once when the call is
- * canceled, so that `finally` blocks always run.
- */
+/** Runs a call's requests one at a time. They reject with a `StatusError`, even on cancel, so `finally` always runs. */
 export class Caller {
   readonly member: LocalMember;
   readonly link: ServiceConnection;
@@ -46,7 +43,7 @@ export class Caller {
     this.#call = call;
   }
 
-  /** A caller in the same name, whose requests are finished although the client leaves. */
+  /** Returns a caller for the same user whose requests complete even if the client disconnects. */
   lasting(): Caller {
     const { member } = this;
     return new Caller(member, this.#call, member.ownLink.as(member.identityOf(this.#call).login));
@@ -61,7 +58,7 @@ export class Caller {
     this.#fail?.(CANCELED);
   }
 
-  /** Waits for whatever `begin` starts. */
+  /** Waits for the operation that `begin` starts, or until the call is canceled. */
   wait<Result>(begin: Settle<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const fail = (status: Status): void => reject(new StatusError(status));
@@ -71,7 +68,7 @@ export class Caller {
     });
   }
 
-  /** Resolves with the result, also one that is a refusal of the state machine. */
+  /** Resolves with the command's result, even if the state machine rejected the command. */
   propose(command: Command): Promise<CommandResult> {
     return this.wait((done, fail) =>
       this.link.write(command, 0, { done, refused: (refusal) => fail(this.member.statusOf(refusal)) }),
@@ -112,12 +109,12 @@ export class Caller {
     });
   }
 
-  /** Resolves with the reply, also one that is a refusal. */
+  /** Resolves with the leader's reply, even if the reply is an error. */
   askLeader(request: WireRequest): Promise<Reply> {
     return this.wait((resolve) => this.link.askLeader(request, resolve));
   }
 
-  /** Rejects on a refusal. `op` is that of the request. */
+  /** Like `askLeader`, but rejects on an error reply. `op` must be the request's opcode. */
   async ask<Op extends Reply["op"]>(op: Op, request: WireRequest): Promise<Extract<Reply, { op: Op }>> {
     return this.expect(op, await this.askLeader(request));
   }
@@ -129,7 +126,7 @@ export class Caller {
   }
 }
 
-/** Returns a `StatusError` as a result. It depends on the state that was read, so the node must confirm it like an answer (R19). */
+/** Returns a `StatusError` as a result: it depends on the state read, so it needs the same lease check (R19). */
 function runCatching<Result>(
   reading: Reading<Result>,
   data: ServiceData,
@@ -147,13 +144,13 @@ function asResult(error: unknown): StatusError {
   throw error;
 }
 
-/** @throws {StatusError} the state machine refused the command, which is of this kind. */
+/** Narrows the result to the command's kind. @throws {StatusError} if the state machine rejected the command. */
 export function accepted<Kind>(result: CommandResult): ResultOf<Kind> {
   if (result.kind === "refused") throw new StatusError(statusOfRefused(result));
   return result as ResultOf<Kind>;
 }
 
-/** Runs `work`, which ends the call itself unless it throws. */
+/** Runs `work`, which must end the call. If `work` throws, the call fails with that error. */
 export function carryOut<Response>(
   member: LocalMember,
   call: Call<Response>,
@@ -164,14 +161,14 @@ export function carryOut<Response>(
   work(caller).catch((error: unknown) => call.fail(statusOfFailure(member, error)));
 }
 
-/** What nobody expected is logged, and costs one call only. */
+/** Converts an error to a status. An unexpected error is logged and fails only the current call. */
 export function statusOfFailure(member: LocalMember, error: unknown): Status {
   if (error instanceof StatusError) return error;
   member.node.logger.error({ err: error }, "a call of etcd's API failed");
   return ownError(STATUS.internal, "the call failed; the node's log says why");
 }
 
-/** A route whose answer is what a promise gives. */
+/** Creates a unary route from an async function that returns the response. */
 export function answering<Request, Response>(
   member: LocalMember,
   method: Method<Request, Response, "unary">,

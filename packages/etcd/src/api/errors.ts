@@ -1,4 +1,4 @@
-/** etcd's errors. Its clients compare whole texts, so these must not change. */
+/** etcd's errors. Its clients compare the full message text, so these messages must not change. */
 import type { CommandResult } from "@raftkv/fsm";
 import { STATUS, StatusError } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
@@ -70,7 +70,7 @@ const OF_USERS: Readonly<Record<string, Status>> = {
 
 export type ResultOf<Kind> = Extract<CommandResult, { readonly kind: Kind }>;
 
-/** An error for which etcd has no text. */
+/** Creates an error that has no equivalent in etcd. */
 export function ownError(code: number, text: string): Status {
   return { code, message: `raftkv: ${text}` };
 }
@@ -79,7 +79,7 @@ export function refuse(status: Status): never {
   throw new StatusError(status);
 }
 
-/** Translates a refusal of the node. "No leader" is said only of a request that had no effect. */
+/** Translates a node error to a gRPC status. "No leader" is reported only if the request had no effect. */
 export function statusOf(
   { code, message }: { readonly code: string; readonly message: string },
   hasLeader: boolean,
@@ -124,7 +124,7 @@ export function statusOf(
   }
 }
 
-/** Translates a refusal of the state machine. */
+/** Translates a command's rejection by the state machine to a gRPC status. */
 export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
   const named = Object.entries(facts).map(([name, value]) => `: ${name} is ${String(value)}`);
   const what =

@@ -17,7 +17,7 @@ import { LocalMember } from "./local-member.js";
 
 const NOTHING = { leaderChanged() {}, tick() {}, flush() {} };
 
-/** Serves etcd's v3 API. Pass it to a node in `protocols`; programs for 0.2.0 pass it as `lendTo`. */
+/** Serves etcd's v3 API. Pass it to a node in `protocols` (programs written for 0.2.0 pass it as `lendTo`). */
 export function etcdApi(node: Service): Protocol & Borrower {
   if (node.options.etcdApi === "off") return NOTHING;
   const member = new LocalMember(node);

@@ -8,25 +8,26 @@ import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
 import type { LocalMember } from "./local-member.js";
 
 /**
- * Streams that want a leader outlast an ordinary election. That holds for new ones too: the members know of a killed leader at once, just
- * when its clients come to them, and clientv3 gives a watch up for good when it is told "no leader".
+ * A stream that requires a leader survives this many election timeouts without one, because clientv3 abandons a watch
+ * on "no leader". New streams get the same grace period, since a dead leader's clients reconnect to the other members
+ * just when those have no leader.
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const LOOK_MS = 250;
 
-/** What etcd checks of every call before its service sees it: `hasleader`, and whether the member is a learner. */
+/** Applies the checks that etcd makes before every call: the `hasleader` header and the limits on learners. */
 export class Gate {
   readonly #member: LocalMember;
-  /** Streams with `hasleader`. Their services free what they hold in `onCancel`. */
+  /** The streams that set `hasleader`. Their services release their resources in `onCancel`. */
   readonly #wantLeader = new Set<Call<unknown>>();
-  /** New streams that begin with a read, which would be refused until a leader is known. */
+  /** New streams that are held until a leader is known, because their first read would otherwise fail. */
   readonly #deferred = new Map<Call<unknown>, () => void>();
-  /** Null before the first tick. */
+  /** The last time a leader was known, or null before the first tick. */
   #leaderSeenMs: number | null = null;
   #isLeaderLost = false;
   #lookAtMs = 0;
   #isLearner = false;
-  /** Spares the usual call a look at the node. */
+  /** Cached so that a typical call does not have to query the node. */
   #hasLeader = false;
 
   constructor(member: LocalMember) {
@@ -102,7 +103,7 @@ export class Gate {
   }
 
   #refusalOf(call: Call<unknown>, isStream: boolean, isForLearners: boolean): Status | null {
-    // A learner that was just promoted must not refuse until the next look.
+    // The cached role may be stale, and a learner that was just promoted must not reject the call.
     if (this.#isLearner) this.#lookAtRole();
     if (this.#isLearner && !isForLearners) return NOT_FOR_LEARNER;
     const hasGrace = isStream && !this.#isLeaderLost;

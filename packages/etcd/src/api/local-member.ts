@@ -14,7 +14,7 @@ const READ_AGAIN_MS = 50;
 
 export type CallOfClient = Pick<Call<unknown>, "connection" | "context" | "isOver">;
 
-/** This node as etcd's clients see it, and what all services share. */
+/** This node as etcd's clients see it. It also holds the state that all the etcd services share. */
 export class LocalMember {
   readonly node: Service;
   #ownLink: ServiceConnection | null = null;
@@ -32,13 +32,13 @@ export class LocalMember {
     return this.#id;
   }
 
-  /** The one that was seen last, since none is lent for the moment in which a snapshot is installed. Null at a witness. */
+  /** The last known state machine (the node offers none while it installs a snapshot), or null on a witness. */
   get machine(): StateMachine | null {
     this.#machine = this.node.data()?.machine ?? this.#machine;
     return this.#machine;
   }
 
-  /** For requests that belong to no client, or must be finished when their client has left. It is nobody's until `as` says whose. */
+  /** The service connection for requests that have no client or must outlive it. `as` sets the user. */
   get ownLink(): ServiceConnection {
     this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
     return this.#ownLink;
@@ -56,7 +56,7 @@ export class LocalMember {
     return connection.context as Identities;
   }
 
-  /** As the login gate has found it. */
+  /** Returns the identity that the login gate stored in the call, or the connection's own identity. */
   identityOf(call: CallOfClient): Identity {
     return (call.context as Identity | null) ?? this.identitiesOf(call).own;
   }
@@ -66,8 +66,8 @@ export class LocalMember {
   }
 
   /**
-   * The node refuses the reads of a client that has much left to read (C7). etcd's clients do not ask again, so the read waits. Returns
-   * false if the refusal has another reason.
+   * Schedules a retry of a read that the node rejected because the client has too much unread data (C7), since etcd's
+   * clients do not retry. Returns false if the read was rejected for any other reason.
    */
   readsLater<Result>(call: CallOfClient, refusal: RequestRefusal, read: Read<Result>): boolean {
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0) return false;

@@ -16,12 +16,12 @@ import { checkKeys } from "../kv/validate.js";
 import { Auth, NO_BYTES } from "../wire/index.js";
 import { attemptOf, newPasswordOf } from "./passwords.js";
 
-/** By etcd's numbers. */
+/** Indexed by etcd's permission type. */
 const ACCESSES: readonly Permission["access"][] = ["read", "write", "readwrite"];
 const FIRST_KEY = Uint8Array.of(0);
 const TO_THE_END = Uint8Array.of(0);
 
-/** etcd's texts for the codes whose meaning depends on the call. */
+/** Maps error codes whose meaning depends on the call to etcd's errors. */
 type Texts = Readonly<Record<string, Status>>;
 
 export function authRoutes(member: LocalMember): Route[] {
@@ -84,7 +84,7 @@ export function authRoutes(member: LocalMember): Route[] {
     answering(member, Auth.UserChangePassword, async (request, caller) => {
       const { name } = request;
       const { users } = await query(caller, { kind: "user", name });
-      // In etcd a user who was added without a password never gets one.
+      // In etcd, a user who was created without a password can never be given one.
       const password = users[0]?.hasPassword === true ? newPasswordOf(request) : null;
       return change(caller, { kind: "userPassword", name, password });
     }),
@@ -119,7 +119,7 @@ export function authRoutes(member: LocalMember): Route[] {
       return change(caller, { kind: "roleAllow", name, permission: { access, range } });
     }),
     answering(member, Auth.RoleRevokePermission, async (request, caller) => {
-      // The key may be empty here, since raftkv's own protocol gives permissions that begin there.
+      // The key may be empty here, because the native protocol can grant ranges that start at the empty key.
       const range = permitted(request, PERMISSION_NOT_GRANTED);
       const texts = { NOT_GRANTED: PERMISSION_NOT_GRANTED };
       return change(caller, { kind: "roleDeny", name: request.role, range }, texts);
@@ -143,7 +143,7 @@ function checkNames(asked: AuthChange | AuthQuery): void {
 }
 
 function toPermission({ access, range: { end, start } }: Permission, role: string) {
-  // etcd shows "all keys" as its clients give it, but with an empty key for the role root.
+  // etcd reports "all keys" with the start key "\0", except for the root role, where the key is empty.
   const isAllKeys = start.length === 0 && end === null && role !== "root";
   const isOneKey = end !== null && Buffer.compare(end, singleKey(start).end ?? start) === 0;
   return {

@@ -1,24 +1,23 @@
 import type { ServiceConnection, Service, Login } from "@raftkv/node";
 import type { Call, Connection } from "../grpc/call.js";
 
-/** A proxy brings the tokens of many users over one connection. */
+/** The size of the identity cache. A proxy sends the tokens of many users over one connection. */
 const USERS_MAX = 64;
 
-/** Whose a call is, and the link that makes its requests in that name. */
+/** The user who makes a call, and the service connection that issues requests as that user. */
 export interface Identity {
   readonly login: Login;
   readonly link: ServiceConnection;
   readonly proof: "none" | "token" | "invalid token";
 }
 
-/** etcd's Go client sends `token`; the gateway's clients and some others send `authorization`. */
 export function tokenOf(call: Pick<Call<unknown>, "metadata">): string | null {
   return call.metadata("token") ?? call.metadata("authorization")?.replace(/^bearer +/i, "") ?? null;
 }
 
-/** Those who make calls over one connection. They share one client's part of the node (C5). */
+/** The users of one connection. Together they get a single client's share of the node (C5). */
 export class Identities {
-  /** Of a call without a token: the user that the client's certificate names, or nobody. */
+  /** The identity of calls without a token: the user named in the client certificate, or anonymous. */
   readonly own: Identity;
   readonly #auth: Service["auth"];
   readonly #link: ServiceConnection;
@@ -39,14 +38,14 @@ export class Identities {
     this.own = { login, link: link.as(login), proof: "none" };
   }
 
-  /** It is a promise only where this member has to catch up before it can tell. */
+  /** Looks up a token. Returns a promise only if this member must catch up before it can verify the token. */
   of(token: string | null): Identity | Promise<Identity> {
     if (token === null) return this.own;
     const login = this.#auth.ofToken(this.own.login, token);
     return login instanceof Promise ? login.then((found) => this.#ofLogin(found)) : this.#ofLogin(login);
   }
 
-  /** As in etcd, a request on an open stream counts as a use of the stream's token. */
+  /** Keeps the token alive. As in etcd, a request on an open stream counts as a use of the stream's token. */
   noteUse(token: string | null): void {
     if (token !== null) void this.#auth.ofToken(this.own.login, token);
   }

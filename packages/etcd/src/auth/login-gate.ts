@@ -9,16 +9,16 @@ import { tokenOf } from "./identities.js";
 import type { Identity } from "./identities.js";
 
 /**
- * Finds out whose a call is before its service sees it, and refuses one that lacks a login or the role root. Permissions on keys are
- * judged by the node, for the identity that is left in the call here.
+ * Identifies the user before a call reaches its service, and rejects the call if it lacks a required login or the root
+ * role. The identity is stored in the call, and the node later checks key permissions against it.
  */
 export function guardLogin(member: LocalMember, route: Route): Route {
   const { auth } = member.node;
   const needs: Readonly<Record<string, string | undefined>> = NEEDS.etcd;
-  // An operator who keeps the node's own status for root means etcd's too.
+  // If the operator restricts the node's own status to root, etcd's Status call is restricted too.
   const isClosed = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
   const listed = isClosed ? "root" : (needs[route.method.path] ?? "root");
-  // etcd refuses each watch by itself, and leaves the stream open.
+  // etcd rejects watches individually and keeps the stream open.
   const need = route.method === Watch.Watch ? "anybody" : listed;
 
   const refusalOf = ({ login, proof }: Identity): Status | null => {
@@ -28,10 +28,10 @@ export function guardLogin(member: LocalMember, route: Route): Route {
     return refusal === null ? null : member.statusOf(refusal);
   };
 
-  /** Returns null if the call may go on at once, and else a promise of whether it may. */
+  /** Returns null if the call can proceed immediately, otherwise a promise of whether it may proceed. */
   const admit = (call: Call<unknown>): Promise<boolean> | null => {
     const token = tokenOf(call);
-    // A token counts also while authentication is off here, since it may be on by the time that the call is judged.
+    // A token is resolved even while authentication is off, since it may be on when the call is authorized.
     if (token === null && !auth.enabled) return null;
     const found = member.identitiesOf(call).of(token);
     if (found instanceof Promise || refusalOf(found) !== null) return admitLater(call, found);
@@ -40,7 +40,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   };
 
   const admitLater = async (call: Call<unknown>, found: Identity | Promise<Identity>): Promise<boolean> => {
-    // The leader may have acknowledged a role, or the end of authentication, that this member has yet to apply.
+    // The leader may have granted a role or disabled authentication in an entry not yet applied here.
     const [identity, behind] = await Promise.all([found, auth.catchUp()]);
     const refusal = refusalOf(identity);
     if (refusal !== null) call.fail(behind === null ? refusal : member.statusOf(behind));

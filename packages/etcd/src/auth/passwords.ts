@@ -1,4 +1,4 @@
-// A password is its bytes. gRPC carries any; JSON carries only text, and a string with half a surrogate pair stands for no bytes at all.
+// Passwords are byte strings. A JSON string with a lone surrogate has no UTF-8 encoding, so it is not a password.
 import { PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import { AUTH_FAILED, ownError, refuse } from "../api/errors.js";
 import { STATUS } from "../grpc/status.js";
@@ -6,7 +6,7 @@ import { NO_BYTES } from "../wire/index.js";
 
 const HALF_A_PAIR = /\p{Surrogate}/u;
 
-/** The password that a user is to get. The node refuses an empty one. @throws {StatusError} */
+/** Validates a new password and returns its bytes. The node itself rejects an empty one. @throws {StatusError} */
 export function newPasswordOf(request: {
   readonly password: string | Buffer;
   readonly hashedPassword: string;
@@ -19,7 +19,7 @@ export function newPasswordOf(request: {
     : invalid(`a password has at most ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/** The password of a login, and the form in which 0.2.0 would have hashed it. @throws {StatusError} */
+/** Returns a login's password and, if different, the bytes that 0.2.0 would have hashed. @throws {StatusError} */
 export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
   if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
   const password = bytesOf(given) ?? NO_BYTES;

@@ -9,24 +9,23 @@ import type { Init, Method } from "../wire/index.js";
 const HEAD_BYTES = 5;
 
 export interface CallOptions {
-  /** Headers, such as `hasleader` and `token`. */
+  /** Request headers, such as `hasleader` and `token`. */
   readonly metadata?: Readonly<Record<string, string>>;
-  /** Cancels the call. */
   readonly signal?: AbortSignal;
 }
 
-/** A small gRPC client over `node:http2`, for one server. It does not connect again, and repeats nothing. */
+/** A small gRPC client for a single server, built on `node:http2`. It never reconnects or retries. */
 export class GrpcClient {
   readonly #session: ClientHttp2Session;
 
   /** @param url `http://HOST:PORT` or `https://HOST:PORT`. */
   constructor(url: string, options: SecureClientSessionOptions = {}) {
     this.#session = connect(url, options);
-    // Each call is told by its own stream.
+    // Each call learns of the error through its own stream.
     this.#session.on("error", () => undefined);
   }
 
-  /** @throws {StatusError} with the code `unavailable` also when the connection fails. */
+  /** Makes a unary call. @throws {StatusError} if the call fails; a connection failure has the code `unavailable`. */
   async call<Request, Response>(
     method: Method<Request, Response, "unary">,
     request: NoInfer<Init<Request>>,
@@ -42,7 +41,7 @@ export class GrpcClient {
     return answer;
   }
 
-  /** Begins a call of any kind. @throws {StatusError} the connection has ended. */
+  /** Starts a call of any kind. @throws {StatusError} if the connection is closed. */
   open<Request, Response>(
     method: Method<Request, Response>,
     { metadata, signal }: CallOptions = {},
@@ -59,13 +58,13 @@ export class GrpcClient {
     return new GrpcStream(method, stream);
   }
 
-  /** Ends all calls. */
+  /** Closes the connection and aborts all calls. */
   close(): void {
     this.#session.destroy();
   }
 }
 
-/** One call. Its responses are read by one loop, or by `next`; they end with a `StatusError` unless the call succeeded. */
+/** One call. Read its responses with `for await` or `next`, which throw a `StatusError` if the call fails. */
 export class GrpcStream<Request, Response> {
   readonly #method: Method<Request, Response>;
   readonly #stream: ClientHttp2Stream;
@@ -91,7 +90,7 @@ export class GrpcStream<Request, Response> {
     if (this.#stream.writable) this.#stream.write(Buffer.concat([head, message]));
   }
 
-  /** No more requests follow. */
+  /** Tells the server that no more requests follow. */
   end(): void {
     this.#stream.end();
   }
@@ -102,7 +101,7 @@ export class GrpcStream<Request, Response> {
     this.#stream.destroy();
   }
 
-  /** Null behind the last one. */
+  /** Returns the next response, or null after the last one. */
   async next(): Promise<Response | null> {
     return (await this.#responses.next()).value ?? null;
   }
@@ -118,7 +117,7 @@ export class GrpcStream<Request, Response> {
     let neededBytes = HEAD_BYTES;
     try {
       for (;;) {
-        // The stream's own listener has noted the error.
+        // The stream's error listener has already recorded the status.
         const { value: chunk } = await chunks.next().catch(() => ({ value: undefined }));
         if (chunk === undefined) break;
         unread.push(chunk);
@@ -140,7 +139,7 @@ export class GrpcStream<Request, Response> {
   }
 }
 
-/** Of the first message with its head, as far as that is known. */
+/** Returns the size of the first message including its prefix, or the prefix size if the prefix is incomplete. */
 function sizeOfFirst(bytes: Buffer): number {
   return bytes.length < HEAD_BYTES ? HEAD_BYTES : HEAD_BYTES + bytes.readUInt32BE(1);
 }

@@ -55,7 +55,7 @@ export function clusterRoutes(member: LocalMember): Route[] {
   ];
 }
 
-/** A learner that gets its vote by itself was added as a voter, and is one to etcd's clients. */
+/** A learner that will be promoted automatically was added as a voter, so etcd's clients see it as a voter. */
 export function isLearnerToEtcd({ role, willVote }: MemberInfo): boolean {
   return role !== "voter" && !willVote;
 }
@@ -68,7 +68,7 @@ async function find(caller: Caller, id: Id): Promise<MemberInfo> {
   return (await leadersList(caller)).find((one) => memberIdOf(one) === id) ?? refuse(MEMBER_NOT_FOUND);
 }
 
-/** A member has one peer address: the first of these. */
+/** Validates all the URLs and returns the address of the first, since a member has only one peer address. */
 function addressOf(urls: readonly string[]): string {
   const addresses = urls.map((url) => {
     const [, address, port] = PEER_URL.exec(url.trim()) ?? [];
@@ -77,7 +77,7 @@ function addressOf(urls: readonly string[]): string {
   return addresses[0] ?? refuse(BAD_URLS);
 }
 
-/** Clients take a member without a name for one that has not started. They send requests to all client URLs, so a witness shows none. */
+/** An empty name means "not started" to etcd's clients. A witness lists no client URL, or clients would use it. */
 function toMember({ node: { options } }: LocalMember, info: MemberInfo): Member {
   const url = (address: string, certificates: unknown): string =>
     `${certificates === null ? "http" : "https"}://${address}`;

@@ -5,15 +5,16 @@ import type { Id } from "../wire/index.js";
 const NAMED_BY_ID = /^member-([1-9a-f][0-9a-f]{15})$/;
 
 /**
- * etcd adds a member without a name and gives it an id at once, while a node draws its server id when it first starts. So such a member
- * is named after a new id, which then is its id for good. The first digit is not 0, since etcdctl prints no leading zeros.
+ * Generates a name that embeds a new, permanent member ID. etcd's MemberAdd takes no name and must return an ID
+ * immediately, but a node picks its server ID only when it first starts. The first digit is never 0, because etcdctl
+ * omits leading zeros.
  */
 export function newMemberName(): string {
   const name = `member-${randomBytes(8).toString("hex")}`;
   return NAMED_BY_ID.test(name) ? name : newMemberName();
 }
 
-/** The server id, as a rule. A member that was added by name and has not started has a hash of its name until then. */
+/** Returns the ID embedded in a generated name, or the server ID, or (before the first start) a hash of the name. */
 export function memberIdOf({
   name,
   serverId,

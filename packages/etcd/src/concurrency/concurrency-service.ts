@@ -26,9 +26,9 @@ import {
   waiters,
 } from "./queue.js";
 
-/** The services `v3lockpb.Lock` and `v3electionpb.Election`. */
+/** Implements the services `v3lockpb.Lock` and `v3electionpb.Election`. */
 export function concurrencyRoutes(member: LocalMember): Route[] {
-  // etcd serves these through a client of its own, which loses the code of a refusal and keeps its text.
+  // etcd serves these calls through an internal client, which drops an error's code and keeps its message.
   const serve: typeof answering = (_member, method, answer) =>
     answering(member, method, (request, caller, call) =>
       answer(request, caller, call).catch((error: unknown) => {
@@ -52,7 +52,7 @@ export function concurrencyRoutes(member: LocalMember): Route[] {
       inQueue(caller, request, async (place, hasOtherValue) => {
         const leader = { name: request.name, key: place.key, rev: place.createRevision, lease: place.lease };
         if (hasOtherValue) await proclaim(caller, leader, request.value);
-        // etcd would call a candidate elected whose lease has ended meanwhile, beside the real leader.
+        // Unlike etcd, we do not report a candidate whose lease has expired as elected: there would be two leaders.
         if ((await waitForTurn(caller, place)) === null) fail("election: not leader");
         return { header: member.header(place.revision), leader };
       }),
@@ -84,7 +84,7 @@ function given(member: LocalMember, leader: LeaderKey | null): LeaderKey {
   return leader;
 }
 
-/** Returns the revision of the new value. */
+/** Updates the leader's value and returns the revision of the write. */
 async function proclaim(
   caller: Caller,
   { key, lease, rev }: { readonly key: Buffer; readonly lease: Id; readonly rev: number },
@@ -100,11 +100,11 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
   return { header: member.header(revision), kv: toKeyValue(entry, new LeaseIds(member)) };
 }
 
-/** Tells each leader and each value that it proclaims, until the client leaves. */
+/** Streams each new leader and each value that it proclaims, until the client cancels. */
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const tell = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
-  // The entries stay in here, since they are views of whole pages with their values (C7).
+  // The entries must not escape this function, because they are views that keep whole pages in memory (C7).
   const tellPresent = async () => {
     const { entries, revision } = await waiters(caller, prefix);
     const [first] = entries;
@@ -120,7 +120,7 @@ async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse
       if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
       return change.kind === "delete";
     };
-    // In an empty queue the first key to come leads.
+    // If the queue is empty, the first key to be created becomes the leader.
     const isFirst = (event: WatchEvent): boolean => {
       if (!isDeleted(event)) [range, revision] = [rangeToFollow(event.change.key), event.change.revision];
       return true;

@@ -1,6 +1,6 @@
 /**
- * The queue behind locks and elections, laid out as clientv3's `concurrency` package does, so that both can wait in the same one: a key
- * `NAME/LEASE` for each waiter, in the order of their creation.
+ * The wait queue for locks and elections. Each waiter has a key `NAME/LEASE`, and waiters are ordered by create
+ * revision. clientv3's `concurrency` package uses the same layout, so its waiters can share a queue with ours.
  */
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { WatchEvent } from "@raftkv/node";
@@ -16,7 +16,7 @@ import { refuseUnderAlarm } from "../maintenance/alarms.js";
 import { PutRequest } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/** Of the lease that a waiter gets who names none. */
+/** The TTL of the lease that is granted to a waiter that supplies none. */
 const TTL_SECONDS = 60;
 const LOOK_MS = 1_000;
 
@@ -25,7 +25,7 @@ export interface Place {
   readonly key: Buffer;
   readonly lease: Id;
   readonly createRevision: number;
-  /** The store's revision when it was taken. */
+  /** The store's revision when the waiter joined the queue. */
   readonly revision: number;
 }
 
@@ -33,7 +33,7 @@ export function prefixOf(name: Uint8Array): Buffer {
   return joined(name, "/");
 }
 
-/** A waiter keeps these for long, so they take no block of Node's pool. */
+/** Concatenates outside Node's buffer pool, because a long-lived waiter would pin a whole pool block. */
 function joined(start: Uint8Array, end: string): Buffer {
   const bytes = Buffer.allocUnsafeSlow(start.length + end.length);
   bytes.set(start);
@@ -45,7 +45,7 @@ export function createdAt(key: Uint8Array, revision: number): Compare {
   return { range: singleKey(key), target: "create", relation: "=", operand: revision };
 }
 
-/** @throws {StatusError} it may not be written. */
+/** Builds a put operation. @throws {StatusError} if the put is invalid or an alarm blocks writes. */
 export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease: Id): TxnPut {
   checkPut({ ...PutRequest.empty, key, value }, member.node.limits);
   refuseUnderAlarm(member, true);
@@ -53,8 +53,8 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
 }
 
 /**
- * Takes a place, or finds the one that the lease has, and runs `wait`. If that fails, also because the client left, the place is given up.
- * `wait` is told whether the place was there with another value.
+ * Joins the queue, or reuses the lease's existing key, and runs `wait`. If `wait` fails or the client cancels, the key
+ * is deleted. `hasOtherValue` is true if the key already existed with a different value.
  */
 export async function inQueue<Result>(
   caller: Caller,
@@ -64,7 +64,7 @@ export async function inQueue<Result>(
   const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
   const prefix = prefixOf(name);
   const key = joined(prefix, lease.toString(16));
-  // Its answers come although the client leaves: a key that nobody knows of would block the queue while its lease lives.
+  // These writes must outlive a cancel, because an orphaned key would block the queue until its lease expires.
   const lasting = caller.lasting();
   const { createRevision, hasOtherValue, revision } = await enter(lasting, key, value, lease);
   try {
@@ -75,7 +75,7 @@ export async function inQueue<Result>(
   }
 }
 
-/** Puts the key unless it is there. Nothing of the answer outlives this, since the caller may wait for days (C7). */
+/** Creates the key if it is missing. No part of the result is retained, since the caller may wait for days (C7). */
 async function enter(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
@@ -90,14 +90,14 @@ async function enter(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   return { createRevision: found?.createRevision ?? revision, hasOtherValue, revision };
 }
 
-/** Deletes the key unless it was created anew. Returns the store's revision. */
+/** Deletes the key unless it has been recreated since `createRevision`. Returns the store's revision. */
 export async function leave(caller: Caller, key: Uint8Array, createRevision: number): Promise<number> {
   const then = [{ kind: "delete", range: singleKey(key), wantPrevious: false } as const];
   const compares = [createdAt(key, createRevision)];
   return (await caller.write({ kind: "txn", compares, then, else: [] })).revision;
 }
 
-/** Waits until no key before the place is left. Returns the revision at which that was seen; null if the place is gone too. */
+/** Waits until the waiter is first in the queue and returns that revision, or null if its own key was deleted. */
 export async function waitForTurn(caller: Caller, place: Place): Promise<number | null> {
   for (;;) {
     const { before, isThere, revision } = await lookAhead(caller, place);
@@ -107,7 +107,7 @@ export async function waitForTurn(caller: Caller, place: Place): Promise<number 
   }
 }
 
-/** Finds the key before a place. The entries stay here, since they are views of whole pages with their values (C7). */
+/** Finds the waiter's predecessor. The entries are not returned, because they keep whole pages in memory (C7). */
 async function lookAhead(caller: Caller, place: Place) {
   const { entries, revision } = await waiters(caller, place.prefix, place.createRevision);
   const before = entries.findLast(({ createRevision }) => createRevision < place.createRevision);
@@ -120,7 +120,7 @@ export function rangeToFollow(key: Uint8Array): KeyRange {
   return { start: end.subarray(0, -1), end };
 }
 
-/** The first and the last two keys of a queue, among those created up to `maxCreateRevision`. */
+/** Returns the queue's first key and its last two keys, among those created at or before `maxCreateRevision`. */
 export async function waiters(
   caller: Caller,
   prefix: Uint8Array,
@@ -139,7 +139,7 @@ export async function waiters(
   }
 }
 
-/** Shows `isLast` the changes of a range from a revision on, until it returns true or no more can be told. */
+/** Watches a range and passes each event to `isLast`, until `isLast` returns true or the watch cannot continue. */
 export async function follow(
   caller: Caller,
   range: KeyRange,
@@ -160,10 +160,10 @@ export async function follow(
       if (finish !== null && events.some(isLast)) end();
     },
     compacted: end,
-    // The read that follows is refused.
+    // The caller's next read will report the denial.
     denied: end,
   });
-  // A node that heals its store tells no events. The read that follows is refused then, and the client asks another member.
+  // A node sends no events while it repairs its store. The next read then fails, and the client tries another member.
   const looker = setInterval(() => {
     if (caller.member.node.data() === null) end();
   }, LOOK_MS);

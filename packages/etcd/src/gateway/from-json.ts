@@ -4,7 +4,7 @@ import type { Field, Id, MessageType } from "../wire/schema.js";
 const BASE64 = /^[\w+/-]*={0,2}$/;
 const INTEGER = /^-?\d{1,20}$/;
 
-/** The fields of a type by their names, and by those names in camelCase. */
+/** Caches each message type's fields by name, in both snake_case and camelCase. */
 const NAMES = new WeakMap<MessageType<unknown>, ReadonlyMap<string, Field>>();
 
 function fieldsOf(type: MessageType<unknown>): ReadonlyMap<string, Field> {
@@ -21,8 +21,8 @@ function fieldsOf(type: MessageType<unknown>): ReadonlyMap<string, Field> {
 }
 
 /**
- * Makes of parsed JSON what `decode` makes of protobuf. Unknown fields are passed over, and null is a field left out. The caller has
- * bounded its depth.
+ * Converts parsed JSON to the same form that `decode` returns for protobuf. Unknown fields are ignored, and null means
+ * that a field is absent. The caller must already have limited the nesting depth.
  * @throws {WireError}
  */
 export function fromJson<Message>(type: MessageType<Message>, json: unknown, name = "the request"): Message {
@@ -71,7 +71,7 @@ function valueOf(field: Field, value: unknown): unknown {
   }
 }
 
-/** Takes both alphabets, with or without padding, and the line breaks that the command `base64` makes. */
+/** Accepts both base64 alphabets, optional padding, and the line breaks that the `base64` command inserts. */
 function bytesOf(name: string, value: unknown): Buffer {
   if (typeof value === "string") {
     const text = value.replace(/[\r\n]/g, "");

@@ -12,21 +12,21 @@ import { JsonPieces } from "./json-pieces.js";
 import { JsonReader } from "./json-reader.js";
 import { toJson } from "./to-json.js";
 
-/** A byte of JSON takes so many times the work of a byte of protobuf, and a message as much as so many bytes. */
+/** The processing cost of one JSON byte and of one message, both measured in protobuf bytes. */
 const WORK_OF_BYTE = 4;
 const MESSAGE_WORK_BYTES = 1024;
-/** JSON may be so many times as long as protobuf; base64 alone makes it a third longer. */
+/** A JSON request may be this many times the protobuf size limit, since base64 alone adds a third. */
 const JSON_FACTOR = 2;
 
-/** A connection of either version of HTTP, as a call of the gateway needs it. */
+/** The parts of an HTTP/1.1 or HTTP/2 connection that a gateway call uses. */
 export interface GatewayCarrier extends ServedConnection {
-  /** Bytes of a body have come. */
+  /** Records that body bytes arrived, and the cost of processing them. */
   came(bytes: number, workBytes: number): void;
-  /** Says whether more of a request's body is wanted now. */
+  /** Resumes or pauses reading a request's body. */
   read(request: IncomingMessage, isWanted: boolean): void;
 }
 
-/** One call as a request with JSON. A stream is a row of JSON objects in the body, and a line and a chunk for each response. */
+/** A JSON gateway call. On a stream, the requests are consecutive JSON objects and each response is one line. */
 export class GatewayCall extends ServedCall {
   readonly connection: GatewayCarrier;
   readonly isGateway = true;
@@ -58,7 +58,7 @@ export class GatewayCall extends ServedCall {
     return this.#reader.keptBytes;
   }
 
-  /** Between the messages of a stream a client may be silent for as long as it likes. */
+  /** Whether the client owes more of the body. A client may stay idle indefinitely between a stream's messages. */
   get isAwaitingBytes(): boolean {
     if (this.#hasBodyEnded || this.#request.isPaused()) return false;
     return this.method.kind !== "duplex" || this.#reader.length > 0;
@@ -127,12 +127,12 @@ export class GatewayCall extends ServedCall {
 
   protected finish(status: Status | null): void {
     this.#wantNoMore();
-    // The rest of the body is read away: a client that is still sending would not see the answer otherwise.
+    // Discard the rest of the body, or a client that is still sending would never see the response.
     this.connection.read(this.#request, true);
     const response = this.#response;
     if (response.writableEnded || this.connection.socket.destroyed) return;
     if (this.method.kind === "unary" && status !== null) {
-      // A body that has begun can only be broken off.
+      // Once the headers are sent, the only way to signal an error is to abort the response.
       if (response.headersSent) response.destroy();
       else answerError(response, status);
     } else {
@@ -141,7 +141,7 @@ export class GatewayCall extends ServedCall {
     }
   }
 
-  /** True: a request waits for its turn. @throws {WireError} */
+  /** Dispatches the complete requests. Returns true if a request still has to wait. @throws {WireError} */
   #handOverAll(): boolean {
     const isDuplex = this.method.kind === "duplex";
     while (this.#wantsRequests && this.#hasRequest()) {

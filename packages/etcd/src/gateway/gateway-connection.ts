@@ -5,15 +5,15 @@ import type { ServedRoute } from "../grpc/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 
-/** Makes calls of the requests on one connection of HTTP/1.1. */
+/** Turns the requests on one HTTP/1.1 connection into calls. */
 export class GatewayConnection extends ServedConnection {
-  /** Those that are not sent yet. Node.js keeps the bytes of all but the first to itself. */
+  /** The unfinished responses. Node.js buffers all but the first outside the socket. */
   readonly #responses = new Set<ServerResponse>();
-  /** Only the body of the latest request can still be coming. */
+  /** The latest request, which is the only one whose body can still be arriving. */
   #request: IncomingMessage | null = null;
   #call: GatewayCall | null = null;
   #wantsBody = true;
-  /** Since when the client has owed bytes, and sent none that were wanted. */
+  /** The time since which the server has been waiting for more of the request body. */
   #owesSinceMs = this.nowMs;
   #isLeaving = false;
 
@@ -30,10 +30,10 @@ export class GatewayConnection extends ServedConnection {
     return this.socket.destroyed ? 0 : bytes;
   }
 
-  /** A connection has few requests at a time, and a stream heeds what it has unsent by itself. */
+  /** Always 0, because a connection has few concurrent requests and each stream applies its own backpressure. */
   protected readonly backlogBytes = 0;
 
-  /** `served` is undefined when nothing is served at the request's path. */
+  /** `served` is undefined if the request's path has no route. */
   serve(request: IncomingMessage, response: ServerResponse, served: ServedRoute | undefined): void {
     this.nowMs = performance.now();
     this.#owesSinceMs = this.nowMs;
@@ -81,7 +81,7 @@ export class GatewayConnection extends ServedConnection {
     this.#responses.delete(response);
     if (this.#responses.size > 0) return;
     if (this.#isLeaving) this.socket.destroySoon();
-    // Node.js has just set five seconds. Programs such as Patroni ask every few seconds, and fail if the close crosses a request.
+    // Replace Node's 5 s idle timeout. Patroni polls every few seconds and fails if a close races with its request.
     else if (this.socket.timeout) this.socket.setTimeout(this.shared.limits.silenceMs);
   }
 }

@@ -6,7 +6,9 @@ import { GatewayCall } from "./gateway-call.js";
 import type { GatewayCarrier } from "./gateway-call.js";
 import { answerError } from "./json-errors.js";
 
-/** Makes a call of a request to the gateway, or refuses it and returns null. `served` is undefined when nothing is served at its path. */
+/**
+ * Creates a call for a gateway request, or sends an error and returns null. `served` is undefined for unknown paths.
+ */
 export function gatewayCallOf(
   connection: GatewayCarrier,
   request: IncomingMessage,
@@ -18,7 +20,7 @@ export function gatewayCallOf(
     answerError(response, { code, message }, httpStatus);
     return null;
   };
-  // Any page that somebody looks at could come in through their browser, from within the network and with their certificate.
+  // Otherwise any web page could use a visitor's browser, network access and certificate to reach the cluster.
   if (request.headers.origin !== undefined)
     return refuse(403, STATUS.permissionDenied, "requests from web pages are not served");
   if (served === undefined) return refuse(404, STATUS.notFound, "Not Found");

@@ -1,7 +1,4 @@
-/**
- * Gives a stream of HTTP/2 the form of a request and a response of `node:http`, as far as the pages and the gateway use those. So both are
- * written once, for either version of HTTP.
- */
+/** Adapts an HTTP/2 stream to `node:http`'s request and response, so the same handlers serve both HTTP versions. */
 import { EventEmitter } from "node:events";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -19,9 +16,8 @@ export interface ExchangeHost {
   readonly socket: Socket;
   readonly streams: Streams;
   readonly windowBytes: number;
-  /** Its body may be a row of requests without end. */
+  /** Whether the body may be an unbounded sequence of requests. */
   readonly mayStream: boolean;
-  /** The request may be answered now. */
   onRequest(request: IncomingMessage, response: ServerResponse): void;
 }
 
@@ -31,7 +27,7 @@ export class Http2Exchange implements StreamListener {
   readonly #host: ExchangeHost;
   readonly #stream: Stream;
   readonly #headBytes: number;
-  /** The body gathers here until it is wanted, so that a thousand tiny frames are not a thousand objects. */
+  /** Buffers the body until it is read, so that many tiny frames do not become as many objects. */
   readonly #received = new ByteQueue();
   #isWanted = false;
   hasBegun = false;
@@ -51,7 +47,7 @@ export class Http2Exchange implements StreamListener {
     return this.#headBytes + this.#received.capacity + this.request.readableLength;
   }
 
-  /** A short body is waited for unless it may be a stream, since some clients take an answer that overtakes it for a failure. */
+  /** Starts the handler, but waits for a short unary body first: some clients treat an early response as a failure. */
   begin(): void {
     const { bodyBytesLeft, hasRequestEnded, receiveWindow } = this.#stream;
     const isStream = this.#host.mayStream && bodyBytesLeft === null;
@@ -110,7 +106,7 @@ class Request extends Readable {
   }
 }
 
-/** The bytes of a response go to the connection's sender at once, where they are counted with all that the client has not read. */
+/** Writes directly to the connection's sender, so the bytes count toward the client's unread data. */
 class Response extends EventEmitter {
   readonly req: Request;
   headersSent = false;
@@ -120,7 +116,7 @@ class Response extends EventEmitter {
   readonly #stream: Stream;
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
-  /** A refusal waits here for the end of a body of known length: curl reports a broken stream in its place otherwise. */
+  /** Delays an error response until a body of known length has arrived. Otherwise curl reports a broken stream. */
   #heldBack: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {
@@ -139,7 +135,7 @@ class Response extends EventEmitter {
     return this.#heldBack !== null;
   }
 
-  /** Asks for the rest of a refused request, or sends the refusal behind it. */
+  /** Requests the rest of a rejected request's body or, once the body has ended, sends the delayed error. */
   bodyWasDropped(): void {
     const stream = this.#stream;
     if (2 * stream.receiveWindow < this.#windowBytes) this.#streams.grant(stream, this.#windowBytes);
@@ -154,7 +150,7 @@ class Response extends EventEmitter {
   }
 
   writeHead(status: number, headers: OutgoingHttpHeaders = {}): this {
-    // HTTP/2 forbids this header (RFC 9113, 8.2.2).
+    // HTTP/2 forbids the `connection` header (RFC 9113, 8.2.2).
     const all = Object.entries({ ...this.#headers, ...headers }).filter(([name]) => name !== "connection");
     const texts = Object.fromEntries(all.map(([name, value]) => [name, String(value)]));
     this.headersSent = true;

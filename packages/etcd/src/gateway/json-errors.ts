@@ -2,7 +2,7 @@ import { STATUS_CODES } from "node:http";
 import type { ServerResponse } from "node:http";
 import type { Status } from "../grpc/status.js";
 
-/** By the status code of gRPC, as the gateway of etcd 3.6 has them. */
+/** The HTTP status for each gRPC status code, as in the gateway of etcd 3.6. */
 const HTTP_STATUS = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
 
 export const JSON_TYPE = { "content-type": "application/json" } as const;
@@ -16,7 +16,7 @@ export function answerJson(response: ServerResponse, httpStatus: number, json: s
   response.end(json);
 }
 
-/** Clients of etcd 3.4 read `error`, newer ones `message`. */
+/** Sends an error response. Clients of etcd 3.4 read the field `error`, and newer clients read `message`. */
 export function answerError(
   response: ServerResponse,
   status: Status,
@@ -26,7 +26,7 @@ export function answerError(
   answerJson(response, httpStatus, JSON.stringify({ error: message, code, message }));
 }
 
-/** The last line of a stream that fails, with the fields of both etcd 3.4 and 3.6. */
+/** Formats the last line of a failed stream, with the fields of both etcd 3.4 and 3.6. */
 export function streamError(status: Status): string {
   const { code, message } = status;
   const http = httpStatusOf(status);

@@ -2,18 +2,18 @@ import { fieldAt } from "../wire/fields.js";
 import type { Field, MessageType } from "../wire/schema.js";
 import { toJson } from "./to-json.js";
 
-/** A message whose JSON has begun. */
+/** A message whose closing brace has not been written yet. */
 interface OpenMessage {
   readonly type: MessageType<unknown>;
-  /** Counted from the beginning of the first piece. */
+  /** The offset at which the message ends, counted from the start of the first piece. */
   readonly end: number;
-  /** The field that was written last. */
   last: Field | null;
 }
 
 /**
- * Turns an encoded message into the JSON of `toJson`, piece by piece, so that a large one is never in one turn or one string. A piece
- * ends behind a field, or behind the tag and length of a nested message. Only messages may be repeated, and those stand together.
+ * Converts an encoded message to the same JSON as `toJson`, piece by piece, so that a large message neither blocks the
+ * event loop nor becomes one huge string. Each piece must end after a field, or after the tag and length of a nested
+ * message. Only message fields may be repeated, and their elements must be adjacent.
  */
 export class JsonPieces {
   readonly #open: OpenMessage[];
@@ -23,7 +23,7 @@ export class JsonPieces {
     this.#open = [{ type, end: bytes, last: null }];
   }
 
-  /** The texts of all pieces in a row are the JSON. */
+  /** Returns the JSON text for the next piece. Concatenating all the results gives the whole document. */
   next(piece: Uint8Array): string {
     let text = this.#bytesBefore === 0 && piece.length > 0 ? "{" : "";
     for (let at = 0; at < piece.length;) {

@@ -4,27 +4,27 @@ import { WireError } from "../wire/schema.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
 const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
-/** White space, and the bytes of a byte order mark. */
+/** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
-/** A comma stands between fields too, which are no parts, so it counts for less than an object or a list. */
+/** A comma counts as a fraction of a part toward `DecodeLimits.parts`, since it may only separate two fields. */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
-/** An integer with so many digits may be past 2^53. */
+/** An integer with this many digits may exceed 2^53. */
 const LONG_DIGITS = 16;
 
-/** Cuts a body into its JSON objects, and holds each against the limits before it is parsed. */
+/** Splits a request body into JSON objects, and checks each against the limits before parsing it. */
 export class JsonReader {
   readonly #limits: DecodeLimits;
   readonly #bytes = new ByteQueue();
-  /** How far the first object was scanned; the rest is the scanner's state there. */
+  /** The scan position in the first object. The fields below hold the scanner's state at that position. */
   #at = 0;
   #depth = 0;
   #parts = 0;
   #isInString = false;
   #isWhole = false;
-  /** Where the number begins that is being scanned. */
+  /** The offset at which the current number starts. */
   #numberAt = 0;
-  /** The bounds of long integers, which `JSON.parse` would round. */
+  /** The start and end offsets of long integers, which `JSON.parse` would round. */
   #longIntegers: number[] = [];
 
   constructor(limits: DecodeLimits) {
@@ -35,7 +35,7 @@ export class JsonReader {
     return this.#bytes.length;
   }
 
-  /** The length of the first object, as far as `hasObject` has seen it. */
+  /** The number of bytes of the first object that `hasObject` has scanned so far. */
   get objectBytes(): number {
     return this.#at;
   }
@@ -52,7 +52,7 @@ export class JsonReader {
     this.#bytes.clear();
   }
 
-  /** @throws {WireError} */
+  /** Continues scanning, and returns whether the first object is complete. @throws {WireError} */
   hasObject(): boolean {
     if (this.#at === 0) this.#skipToObject();
     const bytes = this.#bytes.view();
@@ -70,7 +70,7 @@ export class JsonReader {
     return this.#isWhole;
   }
 
-  /** Takes the object that `hasObject` found. Long integers are strings in it. @throws {WireError} */
+  /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {WireError} */
   take(): unknown {
     const bytes = this.#bytes.view();
     const bounds = [0, ...this.#longIntegers, this.#at];
@@ -78,7 +78,7 @@ export class JsonReader {
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
-    // Bytes that are no UTF-8 become half a surrogate pair, so that a password with them cannot pass for one with U+FFFD.
+    // Invalid UTF-8 becomes a lone surrogate, so that such a password cannot match one that contains U+FFFD.
     const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;

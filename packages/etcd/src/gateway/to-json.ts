@@ -2,7 +2,7 @@ import { decode } from "../wire/decode.js";
 import { isDefault } from "../wire/encode.js";
 import type { Field, Id, MessageType } from "../wire/schema.js";
 
-/** Writes a message as etcd's gateway does: bytes in base64, 64-bit numbers as strings, enums by name, zeros left out. */
+/** Formats a message like etcd's gateway: bytes in base64, 64-bit integers as strings, enums by name, no defaults. */
 export function toJson(type: MessageType<unknown>, message: unknown): string {
   const values = message instanceof Uint8Array ? decode(type, bufferOf(message)) : message;
   let text = "";

@@ -1,70 +1,68 @@
-/** How a service gets its calls, by gRPC and through the JSON gateway alike. No callback here runs within a method of `Call`. */
+/** The services' view of a gRPC or JSON gateway call. No method of `Call` invokes a callback synchronously. */
 import type { Socket } from "node:net";
 import type { KeptAccount } from "@raftkv/node";
 import type { Method } from "../wire/method.js";
 import type { Encoded, Init } from "../wire/schema.js";
 import type { Status } from "./status.js";
 
-/** One object stands for a connection as long as that lives, so it can be the key of a map. */
+/** A client connection. The object stays the same for the connection's lifetime, so it can be a map key. */
 export interface Connection {
-  /** `host:port` */
   readonly remote: string;
-  /** For its addresses and, if it is a `TLSSocket`, the client's certificate. Services neither read nor write it. */
+  /** Provides the addresses and any TLS client certificate. Services must not read from it or write to it. */
   readonly socket: Socket;
-  /** What was sent on all of its calls and is still in this process. */
+  /** The number of response bytes, over all calls, that are still buffered in this process. */
   readonly unsentBytes: number;
-  /** It counts what its calls and their watches keep. */
+  /** Accounts for the memory that the connection's calls and watches retain. */
   readonly kept: KeptAccount;
-  /** The services keep their own things here; null at first. */
+  /** A slot for the services' own state, initially null. */
   context: unknown;
-  /** While it is full, none of its requests is handed over, and its client soon has to wait. Pings and cancels go on. */
+  /** While the connection is full, no requests are dispatched. Pings and cancellations are still handled. */
   setFull(isFull: boolean): void;
-  /** Calls back once, after all of its calls were canceled. */
+  /** Calls the listener once when the connection closes, after all its calls have been canceled. */
   whenClosed(listener: () => void): void;
 }
 
-/** Once a call is over, its methods do nothing. */
+/** One call. After the call has ended, its methods do nothing. */
 export interface Call<Response> {
   readonly connection: Connection;
   readonly isGateway: boolean;
-  /** The services keep their own things here; null at first. */
+  /** A slot for the services' own state, initially null. */
   context: unknown;
-  /** By `performance.now()` of our timers; `Infinity` if the client named none. The transport ends the call then. */
+  /** The `performance.now()` time at which the transport cancels the call, or `Infinity` if there is no deadline. */
   readonly deadlineMs: number;
   readonly isOver: boolean;
-  /** The size of its latest request, as protobuf. */
+  /** The protobuf size of the latest request. */
   readonly requestBytes: number;
-  /** What was sent on it and waits for the client to read. */
+  /** The number of response bytes that are waiting for the client to read them. */
   readonly unsentBytes: number;
-  /** The call ended, and not by its handler: the client canceled or left, the deadline passed, a request was bad, or the node stops. */
+  /** Called if the transport ends the call: on a cancel, a disconnect, a deadline, a bad request or a shutdown. */
   onCancel: (() => void) | null;
-  /** There is room again after `send` returned false. */
+  /** Called when sending can resume after `send` returned false. */
   onDrain: (() => void) | null;
-  /** A request of a stream was dropped, for its size or for want of room. Without this the call ends with the status. */
+  /** Called when a request is dropped for its size or for lack of memory. If null, the call fails instead. */
   onRefused: ((status: Status) => void) | null;
-  /** The value of a header, by its name in lower case. */
+  /** Returns the value of a request header. `name` must be in lower case. */
   metadata(name: string): string | null;
-  /** Sends the only or last response and ends the call. It is encoded before this returns. */
+  /** Sends the final response and ends the call. The response is encoded before this method returns. */
   reply(response: Init<Response> | Encoded): void;
-  /** The same for a response whose encoding is these pieces in a row. They are not copied, and must stay as they are. */
+  /** Like `reply`, for a response that is already encoded in pieces. They are not copied and must not change. */
   replyInPieces(pieces: readonly Uint8Array[]): void;
-  /** Begins the only response, of so many bytes, and returns what sends its pieces, with the result of `send`. `end` follows the last. */
+  /** Starts a single response of `bytes` bytes. Pass each piece to the returned `send` function, then call `end`. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
-  /** Sends one response of a stream. False: it was taken, but the next should wait for `onDrain`. */
+  /** Sends one response on a stream. If it returns false, wait for `onDrain` before sending the next. */
   send(response: Init<Response> | Encoded): boolean;
-  /** Ends a stream with success, behind what was sent. */
+  /** Ends the call successfully, after any responses that are still queued. */
   end(): void;
-  /** Ends the call with an error, behind what was sent. */
+  /** Ends the call with an error, after any responses that are still queued. */
   fail(status: Status): void;
-  /** No request of this stream is handed over until `resume`, and the client soon has to wait. */
+  /** Stops dispatching this stream's requests until `resume`. Flow control then blocks the client. */
   pause(): void;
   resume(): void;
 }
 
-/** Takes the requests of a duplex call. */
 export interface RequestListener<Request> {
   onRequest(request: Request): void;
-  /** The client sends no more. The call goes on until the handler ends it. */
+  /** Called when the client has sent its last request. The call continues until the handler ends it. */
   onEnd(): void;
 }
 
@@ -75,7 +73,7 @@ export type Route =
   | { readonly method: Method; readonly handle: Handler<unknown, unknown>; readonly open: null }
   | { readonly method: Method; readonly handle: null; readonly open: DuplexHandler<unknown, unknown> };
 
-/** A handler that throws fails its call: with the status of a `StatusError`, else as an internal error, which is logged. */
+/** If the handler throws a `StatusError`, the call fails with it. Other errors are logged and reported as internal. */
 export function route<Request, Response>(
   method: Method<Request, Response, "unary" | "serverStream">,
   handle: NoInfer<Handler<Request, Response>>,

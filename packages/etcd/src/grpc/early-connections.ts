@@ -2,14 +2,15 @@ import type { Socket } from "node:net";
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/** A node that finds no leader for so many election timeouts serves what needs none, such as its status. */
+/** After this many election timeouts without a leader, the node serves calls anyway, since some (Status) need none. */
 const ELECTIONS_MAX = 3;
 
 type Times = Pick<ResolvedNodeOptions, "electionTimeoutMs" | "requestTimeoutMs">;
 
 /**
- * Leaves connections of gRPC without an answer until the node has its data and a leader, as etcd does. Clients then take the node for one that is still
- * connecting, and send their calls to other members or wait. Errors would reach their programs, and end clientv3's watches for good.
+ * Holds new gRPC connections until the node has loaded its data and found a leader, as etcd does. Clients see the node
+ * as still connecting, so they wait or use another member. An error would instead reach the application and permanently
+ * end clientv3's watches.
  */
 export class EarlyConnections {
   readonly #times: Times;
@@ -21,10 +22,7 @@ export class EarlyConnections {
     this.#times = times;
   }
 
-  /**
-   * After the time of a request a connection is served anyway, so that its client hears why the node does not start. `serve` is not
-   * called for a socket that is destroyed meanwhile.
-   */
+  /** Calls `serve` at startup, or after the request timeout so the client gets an error. Skips destroyed sockets. */
   whenStarted(socket: Socket, serve: () => void): void {
     if (this.#hasStarted) {
       serve();
@@ -41,7 +39,7 @@ export class EarlyConnections {
     socket.on("close", goOn);
   }
 
-  /** Ticks begin when the node has its data. */
+  /** The node starts ticking only after it has loaded its data. */
   tick(nowMs: number, node: { readonly leader: object | null }): void {
     if (this.#hasStarted) return;
     this.#firstTickMs ??= nowMs;
@@ -49,7 +47,7 @@ export class EarlyConnections {
     if (node.leader !== null || isLate) this.release();
   }
 
-  /** The node serves now, or stops. */
+  /** Releases all held connections, because the node has started or is shutting down. */
   release(): void {
     this.#hasStarted = true;
     for (const goOn of this.#waiting) goOn();

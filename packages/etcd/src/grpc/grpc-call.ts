@@ -15,20 +15,20 @@ import type { ServedRoute } from "./served-route.js";
 import { STATUS, StatusError, messageTooLarge } from "./status.js";
 import type { Status } from "./status.js";
 
-/** The headers of a usual call are shorter, and mostly shared with the connection's table. What is beyond counts as kept. */
+/** Only header bytes beyond this size count as retained memory. Typical headers are shared with the HPACK table. */
 const USUAL_HEADER_BYTES = 1024;
-/** A message of a stream takes about as long as so many bytes of it. */
+/** The fixed cost of processing one stream message, measured in payload bytes. */
 const MESSAGE_WORK_BYTES = 1024;
 
-/** One call on a stream of HTTP/2: it cuts the stream into messages, and asks the client for more as they are handed over. */
+/** A gRPC call on one HTTP/2 stream. It splits the data into messages and grants more window as it dispatches them. */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
   readonly connection: GrpcConnection;
   readonly isGateway = false;
   readonly #stream: Stream;
   readonly #head: RequestHead;
-  /** What has come and was not handed over. Most calls never need it. */
+  /** The bytes received but not yet dispatched. Most calls never need this buffer. */
   #received: ByteQueue | null = null;
-  /** The length of the first message there, with its prefix; of the prefix alone until that is whole. */
+  /** The length of the first buffered message including its prefix, or `PREFIX_BYTES` until the prefix is complete. */
   #wantedBytes = PREFIX_BYTES;
   #keptBytes = 0;
   #isLong = false;
@@ -89,7 +89,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       const bytes = received.view().subarray(0, this.#wantedBytes);
       received.drop(bytes.length);
       this.#leaveLong();
-      // Nothing more can come for a call with one request.
+      // A call that is not duplex has only one request.
       if (this.method.kind !== "duplex") this.#received = null;
       else this.connection.worked(MESSAGE_WORK_BYTES);
       this.#message(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
@@ -139,7 +139,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return hasRoom;
   }
 
-  /** Whether the first message is ready to be handed over. The only request of a call is ready when the client has ended. */
+  /** Returns whether the first message is complete. A non-duplex call also waits for the end of the stream. */
   #hasMessage(received: ByteQueue): boolean {
     this.#wantedBytes = PREFIX_BYTES;
     if (received.length < PREFIX_BYTES) return false;
@@ -156,7 +156,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return false;
   }
 
-  /** A message that does not fit ends the call. */
+  /** Checks a message's size, and cancels the call if the message is too large. */
   #fits(bytes: number): boolean {
     const { messageBytes } = this.connection.shared.limits;
     if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));

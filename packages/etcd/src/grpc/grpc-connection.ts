@@ -23,7 +23,7 @@ import { SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 import { timeoutMsOf } from "./timeout.js";
 
-/** A connection may have so many calls, however many the others have. */
+/** Every connection may have this many calls, even when the server-wide limit has been reached. */
 const CALLS_MIN = 64;
 const TOO_MANY_CALLS: Status = { code: STATUS.resourceExhausted, message: "etcdserver: too many requests" };
 const GRPC = /^application\/grpc(?:$|[+;])/i;
@@ -31,25 +31,24 @@ const GRPC = /^application\/grpc(?:$|[+;])/i;
 export interface GrpcConnectionOptions {
   readonly shared: Shared;
   readonly host: ProtocolHost;
-  /** By their paths. */
   readonly routes: ReadonlyMap<string, ServedRoute>;
-  /** Null: the path is a page's. Undefined: it is the gateway's, and nothing is served there. */
+  /** Returns the gateway route for a URL: undefined for an unknown gateway path, null for any other path. */
   readonly jsonRoute: (url: string) => ServedRoute | undefined | null;
-  /** Every call ends with this, unless it is null. */
+  /** If not null, every call fails with this status. */
   readonly refusal: Status | null;
-  /** It has frames that wait for `flush`. */
+  /** Called when the connection has frames waiting for `flush`. */
   readonly onDirty: (connection: GrpcConnection) => void;
 }
 
-/** Makes calls of the requests on one connection of HTTP/2, and passes those for pages on to the node. */
+/** Turns the requests on one HTTP/2 connection into calls, and passes requests for HTTP pages to the node. */
 export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly streams: Streams;
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
-  /** The requests that are no gRPC, with their calls if they are the gateway's. */
+  /** The non-gRPC requests, each mapped to its gateway call if it has one. */
   readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
-  /** By its calls: requests that were not handed over, and long headers. */
+  /** The memory that the calls retain for undispatched requests and long headers. */
   #keptBytes = 0;
   #areCallsHeld = false;
 
@@ -85,7 +84,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.#http2.start(head);
   }
 
-  /** Lets the calls of gRPC wait until the returned function is called. Pages and JSON are served meanwhile. */
+  /** Holds gRPC calls until the returned function is called. HTTP pages and JSON calls are still served. */
   holdCalls(): () => void {
     this.#areCallsHeld = true;
     return () => {
@@ -193,7 +192,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       if (refusal !== null)
         response.writeHead(403, { "content-type": "text/plain" }).end(`${refusal.message}\n`);
       else if (served !== null) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
-      // A page gives its place up once it is queued, so a client that reads none gets no more.
+      // A queued page no longer counts toward the request limit, so a client that does not read must be cut off here.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
       else this.host.page(request.resume(), response);
     };

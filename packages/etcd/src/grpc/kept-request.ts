@@ -4,15 +4,15 @@ import type { Method } from "../wire/method.js";
 import type { Field, MessageType } from "../wire/schema.js";
 import type { FieldLimits } from "./limits.js";
 
-/** A nested message or an element of a list takes about this much memory beside its bytes. */
+/** The approximate memory overhead of a nested message or a list element. */
 const PART_BYTES = 96;
 
-/** These are answered within the time of a request. Any other call may wait for days. */
+/** These calls finish within the request timeout. Any other call may wait for days. */
 const BRIEF: ReadonlySet<Method> = new Set([...Object.values(KV), ...Object.values(Lease)]);
 
 const SIZED_FIELDS = new WeakMap<MessageType<unknown>, readonly Field[]>();
 
-/** The fields that are more than one number. */
+/** Returns the fields of variable size, which are all but numbers and booleans. */
 function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
   let fields = SIZED_FIELDS.get(type);
   if (fields === undefined) {
@@ -24,13 +24,12 @@ function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
 }
 
 /**
- * Holds every key, name, range and value of a decoded request against its limit, and gives each memory of its own, so that no service
- * keeps a socket's chunk or an inflated message alive (C7). It goes by the message's table, so a new call is covered as it is.
+ * Checks each field of a decoded request against its size limit, and copies byte fields so that no service pins a
+ * socket chunk or a decompressed message (C7). It is driven by the message schema, so it covers new calls
+ * automatically.
  */
 export class KeptRequest {
-  /** The memory that the request takes now. */
   bytes = 0;
-  /** A field is longer than its limit. */
   isTooLarge = false;
   readonly #limits: FieldLimits;
   readonly #isBrief: boolean;

@@ -2,16 +2,16 @@ import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { Http2Limits } from "../http2/connection.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
-/** etcd lets gRPC take so much more than the largest write, so that it can refuse a larger write in its own words. */
+/** Like etcd, gRPC accepts this much beyond the write limit, so that an oversized write gets etcd's own error. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** A transaction within another takes two levels, and services allow far fewer. This only guards the stack. */
+/** This limit only protects the stack. The services allow far less nesting (a nested transaction uses two levels). */
 const DEPTH_MAX = 256;
 
-/** Names of users, passwords and URLs have far lower limits of their own, which their services name. */
+/** The services enforce much lower limits on user names, passwords and URLs. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
 export interface FieldLimits {
-  /** This limit holds for every field of bytes except values. A range may begin or end right behind the longest key, which is one byte more. */
+  /** The limit for all byte fields except values. It is one more than the longest key, to allow for range bounds. */
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly textBytes: number;
@@ -21,11 +21,11 @@ export interface ServerLimits {
   readonly fields: FieldLimits;
   readonly http2: Http2Limits;
   readonly decode: DecodeLimits;
-  /** Of one request, as protobuf. */
+  /** The maximum protobuf size of one request. */
   readonly messageBytes: number;
-  /** Messages that are longer than a stream's window are let in up to so many bytes at a time on one connection; one at least. */
+  /** The total size of long messages (larger than a stream window) admitted per connection. One is always admitted. */
   readonly longMessagesBytes: number;
-  /** A connection with so much of finished replies unread gets no more requests handed over. */
+  /** A connection's requests are not dispatched while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;
   readonly allCalls: number;
   readonly silenceMs: number;

@@ -1,12 +1,12 @@
 /** A call that is about to receive a long message. */
 export interface LongReceiver {
-  /** Its turn has come. */
+  /** Called when the receiver is admitted after waiting. */
   onRoom(): void;
 }
 
 /**
- * Lets the long messages of one connection in by turns. A client sends a frame of each of its streams in turn, so with hundreds of
- * large puts all would be nearly whole, and kept, before the first could be handed over.
+ * Admits one connection's long messages a few at a time. Clients interleave the frames of their streams, so hundreds of
+ * large puts would otherwise all be buffered almost completely before the first could be dispatched.
  */
 export class LongMessages {
   readonly #bytesMax: number;
@@ -18,7 +18,7 @@ export class LongMessages {
     this.#bytesMax = bytesMax;
   }
 
-  /** Whether the receiver may have its message sent. If not, it hears `onRoom` later. It may ask again. */
+  /** Returns whether the receiver may receive its message now. If not, `onRoom` is called later. Safe to repeat. */
   admits(receiver: LongReceiver, bytes: number): boolean {
     if (this.#admitted.has(receiver)) return true;
     if (this.#waiting.size === 0 && this.#take(receiver, bytes)) return true;
@@ -26,7 +26,7 @@ export class LongMessages {
     return false;
   }
 
-  /** Its message was handed over, or its call has ended. */
+  /** Frees the receiver's share once its message has been dispatched or its call has ended. */
   leave(receiver: LongReceiver): void {
     this.#bytes -= this.#admitted.get(receiver) ?? 0;
     this.#admitted.delete(receiver);

@@ -1,13 +1,10 @@
 import { gunzipSync } from "node:zlib";
 import { STATUS, StatusError } from "./status.js";
 
-/** Before each message stand a byte that says whether it is compressed, and its length. */
+/** Each message is preceded by a one-byte compression flag and a four-byte length. */
 export const PREFIX_BYTES = 5;
 
-/**
- * Unpacks a message whose first byte was not 0. `encoding` is the call's `grpc-encoding`.
- * @throws {StatusError} with the words of gRPC for Go, which etcd's clients know.
- */
+/** Decompresses a message per its `grpc-encoding`. @throws {StatusError} with grpc-go's texts, which clients expect. */
 export function decompressed(bytes: Buffer, flag: number, encoding: string | null, bytesMax: number): Buffer {
   if (flag !== 1) throw failure(STATUS.internal, `received unexpected payload format ${flag}`);
   if (encoding === null || encoding === "identity")

@@ -1,13 +1,13 @@
 import { encodeHeaders } from "../http2/header-encoder.js";
 import type { Status } from "./status.js";
 
-/** Clients bound the size of trailers, most of them to 8 KiB. A message may triple when it is escaped. */
+/** Most clients limit trailers to 8 KiB, and percent-encoding can triple the size of a message. */
 const MESSAGE_CHARACTERS_MAX = 800;
 
 export const RESPONSE_HEADERS = encodeHeaders({ ":status": "200", "content-type": "application/grpc" });
 const SUCCESS = encodeHeaders({ "grpc-status": "0" });
 
-/** The end of a call; null is success. Where no message was sent, it is the response's only block of headers. */
+/** Encodes a call's trailers (a null status is success). If nothing was sent yet, they include the response headers. */
 export function trailersOf(status: Status | null, hasResponded: boolean): Buffer {
   const trailers =
     status === null
@@ -16,7 +16,7 @@ export function trailersOf(status: Status | null, hasResponded: boolean): Buffer
   return hasResponded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]);
 }
 
-/** A header may not begin or end with a space, so those are escaped too. */
+/** A header value must not start or end with a space, so such spaces are escaped too. */
 function percentEncoded(message: string): string {
   return message
     .slice(0, MESSAGE_CHARACTERS_MAX)

@@ -8,16 +8,16 @@ import type { ServedRoute } from "./served-route.js";
 import { DEADLINE_EXCEEDED, STATUS, StatusError } from "./status.js";
 import type { Status } from "./status.js";
 
-/** A client with so much unread on a stream has no more requests of it handed over, since each may cause a response. */
+/** A stream's requests are not dispatched while this much is unread, since each may produce another response. */
 const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The node's shares hold back requests, but not the calls that are canceled, refused or opened as streams. So these count as this much work. */
+/** The work charged for canceling, rejecting or opening a stream, which the node's request quotas do not cover. */
 export const UNSHARED_WORK_BYTES = 8 * 1024;
 
-/** A request of this size is worth a timer when its call is canceled. */
+/** A canceled request smaller than this is released from the memory account immediately, to save a timer. */
 const LINGERING_BYTES_MIN = 4 * 1024;
 
-/** What a call is by gRPC and through the gateway alike: it hands requests to its handler, and ends once. */
+/** The base class of gRPC and gateway calls. It dispatches requests to the handler and ends the call exactly once. */
 export abstract class ServedCall implements Call<unknown> {
   abstract readonly connection: ServedConnection;
   abstract readonly isGateway: boolean;
@@ -25,7 +25,7 @@ export abstract class ServedCall implements Call<unknown> {
   readonly method: Method;
   readonly deadlineMs: number;
   isOver = false;
-  /** See `Roster`. */
+  /** The call's index in its connection's `Roster`. */
   place = -1;
   requestBytes = 0;
   context: unknown = null;
@@ -35,7 +35,7 @@ export abstract class ServedCall implements Call<unknown> {
   readonly #served: ServedRoute;
   #listener: RequestListener<unknown> | null = null;
   #isPaused = false;
-  /** The size of the latest request. It is counted until the call ends or has another. */
+  /** The memory charged for the latest request, until the call ends or the next request arrives. */
   #requestKeptBytes = 0;
 
   constructor(served: ServedRoute, deadlineMs: number) {
@@ -45,12 +45,12 @@ export abstract class ServedCall implements Call<unknown> {
   }
 
   abstract metadata(name: string): string | null;
-  /** Hands over what has come, as far as `mayHandOver` allows. */
+  /** Dispatches the buffered requests for as long as `mayHandOver` allows. */
   abstract pump(): void;
   abstract beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
   protected abstract write(response: unknown): boolean;
   protected abstract writePieces(pieces: readonly Uint8Array[]): void;
-  /** Tells the client how the call ended, if it still listens, and lets go of what was kept. Null is success. */
+  /** Sends the final status (null is success) if the client is still connected, and frees the call's buffers. */
   protected abstract finish(status: Status | null): void;
 
   send(response: unknown): boolean {
@@ -85,7 +85,7 @@ export abstract class ServedCall implements Call<unknown> {
     if (!this.isOver) this.connection.pumpSoon(this);
   }
 
-  /** Ends it over the handler's head. */
+  /** Ends the call from the transport's side, and notifies the handler through `onCancel`. */
   cancel(status: Status): void {
     if (this.isOver) return;
     const { onCancel } = this;
@@ -95,14 +95,14 @@ export abstract class ServedCall implements Call<unknown> {
     if (onCancel !== null) this.#run(onCancel);
   }
 
-  /** A duplex call begins before its first request. */
+  /** Starts the call. The handler of a duplex call runs now, before the first request. */
   open(): void {
     const { open } = this.#served.route;
     if (this.method.kind !== "unary") this.connection.worked(UNSHARED_WORK_BYTES);
     if (open !== null) this.#run(() => (this.#listener = open(this)));
   }
 
-  /** After false, `pump` is called when that may have changed. */
+  /** Returns whether a request may be dispatched now. If not, `pump` is called when it is worth trying again. */
   protected mayHandOver(): boolean {
     if (this.isOver || this.#isPaused || this.unsentBytes > STREAM_UNSENT_BYTES_MAX) return false;
     return this.connection.admits(this);
@@ -135,7 +135,7 @@ export abstract class ServedCall implements Call<unknown> {
     if (this.#listener !== null) this.pump();
   }
 
-  /** Every request passes here before any service sees it (C7). False: it was refused. */
+  /** Checks a request's size and charges its memory before any service sees it (C7). Returns false if rejected. */
   #keep(request: unknown): boolean {
     const { kept, shared } = this.connection;
     const { bytes, isTooLarge } = new KeptRequest(this.method, request, shared.limits.fields);
@@ -157,7 +157,9 @@ export abstract class ServedCall implements Call<unknown> {
     this.#requestKeptBytes = 0;
   }
 
-  /** The request of a canceled call may stay in the node's queues until its time is over there. */
+  /**
+   * Releases the charge after the request timeout, since a canceled request may stay in the node's queues until then.
+   */
   #letGoLater(): void {
     const bytes = this.#requestKeptBytes;
     if (bytes < LINGERING_BYTES_MIN) return;

@@ -11,24 +11,23 @@ import type { ServedCall } from "./served-call.js";
 import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 
-/** Work is told to the node in steps of this size, which is what it lets any socket do in a turn. */
+/** Work is reported to the node in steps of this size, which is a socket's allowance per event-loop turn. */
 const WORK_STEP_BYTES = 32 * 1024;
-/** A client that has more calls waiting does not wait for answers, and is read more slowly. */
+/** A client with more waiting calls than this is not waiting for responses, so it is read more slowly. */
 const USUAL_WAITING_CALLS = 2048;
 const WAITING_WORK_BYTES = 2048;
-/** When all clients together have much unread, this is a backlog already. */
+/** The lower backlog limit that applies while the total unread data of all clients is high. */
 const CROWDED_BACKLOG_BYTES = 64 * 1024;
 
 export const CANCELED: Status = { code: STATUS.canceled, message: "context canceled" };
 
-/** What the connections of one server have in common. */
 export interface Shared {
   readonly limits: ServerLimits;
   readonly streams: StreamCount;
   onBug(error: unknown): void;
 }
 
-/** What a connection is by gRPC and through the gateway alike: it keeps its calls, their deadlines, and the order in which they wait. */
+/** The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order. */
 export abstract class ServedConnection implements Connection, ProtocolConnection {
   abstract readonly unsentBytes: number;
   abstract readonly partialBytes: number;
@@ -40,14 +39,14 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   context: unknown = null;
   turn = 0;
   turnBytes = 0;
-  /** The clock as it was when bytes last came or waiting calls had their turn. */
+  /** A cached clock reading, updated when bytes arrive and when waiting calls are dispatched. */
   nowMs = performance.now();
   protected readonly calls = new Roster<ServedCall>();
   protected isHeld = false;
-  /** Calls that have something to hand over, in the order in which they came. */
+  /** The calls that are waiting to dispatch a request, in arrival order. */
   readonly #waiting = new Set<ServedCall>();
   readonly #progress = new LinkProgress();
-  /** Since when the socket has taken nothing of what waits for it. */
+  /** The time since which the socket has accepted none of its pending output. */
   #stuckSinceMs = this.nowMs;
   #closeListeners: (() => void)[] | null = [];
   #pumped: ServedCall | null = null;
@@ -65,7 +64,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     socket.once("close", () => this.#closed());
   }
 
-  /** Unsent bytes that no handler holds back for. */
+  /** The unsent bytes that are not subject to any handler's backpressure. */
   protected abstract readonly backlogBytes: number;
 
   /** See `ProtocolHandler.isAnswering`. */
@@ -118,7 +117,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.socket.destroy();
   }
 
-  /** Ends the streams, which would not end by themselves. Calls with one response may still get it. */
+  /** Cancels the streams, which would never end on their own. Unary calls may still complete. */
   goAway(): void {
     for (const call of this.calls.all()) if (call.method.kind !== "unary") call.cancel(SERVER_STOPPED);
   }
@@ -133,7 +132,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     if (this.#waiting.size > 0) this.#waiting.delete(call);
   }
 
-  /** Whether a call may hand over a request now. If not, it is pumped in its turn. */
+  /** Returns whether the call may dispatch a request now. If not, the call is queued and pumped later. */
   admits(call: ServedCall): boolean {
     if ((this.#waiting.size === 0 || this.#pumped === call) && this.#isOpen) return true;
     this.#waiting.add(call);
@@ -146,7 +145,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.wake();
   }
 
-  /** Calls that wait may be able to go on. */
+  /** Schedules the waiting calls for dispatch if the connection can accept requests. */
   protected wake(): void {
     if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#isOpen) return;
     this.#isWakeScheduled = true;
@@ -163,7 +162,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   #pumpWaiting(): void {
     this.#isWakeScheduled = false;
     this.nowMs = performance.now();
-    // A call that comes to wait again meanwhile has its turn in the next round.
+    // A call that is queued again during this loop waits for the next round.
     let left = this.#waiting.size;
     for (const call of this.#waiting) {
       if (left-- === 0 || !this.#isOpen) break;

@@ -21,19 +21,19 @@ export interface ProbeAnswer {
 
 export interface EtcdServerOptions {
   readonly routes: readonly Route[];
-  /** The answer of `/version`. */
+  /** Returns the body of `/version`. */
   readonly versions: () => object;
-  /** Why etcd would call this member unhealthy; null if it would not. It is asked without a limit, so it must cost next to nothing. */
+  /** Returns why the member is unhealthy, or null. It must be very cheap, because `/health` is not rate-limited. */
   readonly health: (query: URLSearchParams) => string | null;
-  /** Answers `/livez` and `/readyz`; null for any other page. */
+  /** Answers `/livez` and `/readyz`, and returns null for any other path. */
   readonly probe?: (path: string, query: URLSearchParams) => Promise<ProbeAnswer> | null;
-  /** Without it connections are served from the first moment. */
+  /** If omitted, connections are served immediately, even while the node is starting. */
   readonly early?: EarlyConnections;
   readonly options: ResolvedNodeOptions;
   readonly logger: Pick<Logger, "error">;
 }
 
-/** Serves routes by gRPC and as JSON, on the connections that a node's door hands over. */
+/** Serves the routes over gRPC and as JSON, on the connections that the node's `ConnectionGate` passes to it. */
 export class EtcdServer implements ProtocolHandler {
   readonly #options: EtcdServerOptions;
   readonly #shared: Shared;
@@ -65,7 +65,7 @@ export class EtcdServer implements ProtocolHandler {
     const { early } = this.#options;
     if (early === undefined || refusal !== null) this.#open(socket, host, refusal).start(head);
     else if (host.mayWantPages(socket)) {
-      // A probe must be answered while the node starts, and a proxy's gRPC comes over the same kind of connection.
+      // This connection may carry health probes, which cannot wait for startup, so only its gRPC calls are held.
       const connection = this.#open(socket, host, null);
       early.whenStarted(socket, connection.holdCalls());
       connection.start(head);
@@ -128,7 +128,7 @@ export class EtcdServer implements ProtocolHandler {
     this.flush();
   }
 
-  /** Sends what is answered, and does not wait for the end of the turn. */
+  /** Writes pending responses now instead of at the end of the event-loop turn. */
   flush(): void {
     const dirty = this.#dirty;
     if (dirty.length === 0) return;
@@ -136,7 +136,7 @@ export class EtcdServer implements ProtocolHandler {
     for (const connection of dirty) connection.flush();
   }
 
-  /** Null: the path is none of the gateway's. Undefined: it is, and nothing is served there. */
+  /** Returns the gateway route for a URL: undefined for an unknown gateway path, null for any other path. */
   #jsonRoute(url: string): ServedRoute | undefined | null {
     const path = GATEWAY_PATH.exec(url)?.[1];
     return path === undefined ? null : this.#byJsonPath.get(path);

@@ -1,4 +1,3 @@
-/** The status codes of gRPC. */
 export const STATUS = {
   ok: 0,
   canceled: 1,
@@ -19,13 +18,12 @@ export const STATUS = {
   unauthenticated: 16,
 } as const;
 
-/** How a call ends that does not succeed. */
 export interface Status {
   readonly code: number;
   readonly message: string;
 }
 
-/** A handler may throw this in place of calling `fail`. */
+/** A handler may throw this error instead of calling `fail`. */
 export class StatusError extends Error implements Status {
   override readonly name = "StatusError";
   readonly code: number;

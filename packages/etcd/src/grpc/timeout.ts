@@ -7,7 +7,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** Reads the header `grpc-timeout`: up to eight digits and a unit. No header is `Infinity`, a malformed one NaN. */
+/** Parses a `grpc-timeout` header (up to eight digits and a unit). Returns `Infinity` if absent, NaN if malformed. */
 export function timeoutMsOf(header: string | null): number {
   if (header === null) return Infinity;
   const last = header.length - 1;

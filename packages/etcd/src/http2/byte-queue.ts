@@ -1,9 +1,6 @@
 const NOTHING = Buffer.alloc(0);
 
-/**
- * Gathers bytes that come in pieces. It copies them, so a few bytes do not keep a socket's whole chunk alive, and it never writes over
- * what it has shown, so views of it stay valid.
- */
+/** A byte buffer that copies its input, so it never pins a socket chunk, and never overwrites, so views stay valid. */
 export class ByteQueue {
   #bytes = NOTHING;
   #from = 0;
@@ -13,12 +10,11 @@ export class ByteQueue {
     return this.#to - this.#from;
   }
 
-  /** The memory that it holds. */
   get capacity(): number {
     return this.#bytes.length;
   }
 
-  /** `expectedBytes` is the length that the queue will reach, where that is known; it saves room. */
+  /** `expectedBytes` is the queue's final length, if known. It avoids over-allocation. */
   append(bytes: Buffer, from: number, to: number, expectedBytes = Infinity): void {
     if (to - from > this.#bytes.length - this.#to) {
       const { length } = this;

@@ -22,45 +22,45 @@ import type { Stream, StreamListener } from "./stream.js";
 import { Streams } from "./streams.js";
 import type { StreamCount } from "./streams.js";
 
-/** The windows of the streams bound what is kept, so the connection's only has to stay out of their way. */
+/** The stream windows already bound memory, so the connection window only needs to be large enough not to stall. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
-/** Headers and acknowledgements know no window. With so much unsent, the frames that would cause more are not read. */
+/** Reading pauses when this much output is unsent, because headers and acknowledgements are not flow-controlled. */
 const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
-/** A frame takes about as long as so many bytes of payload. */
+/** The fixed cost of processing one frame, measured in payload bytes. */
 const FRAME_WORK_BYTES = 128;
-/** Frames without a request count for more: nothing behind this server holds their sender back. */
+/** Control frames are charged more, because the node's request limits do not slow down their sender. */
 const CONTROL_WORK_BYTES = 512;
 const NOTHING = Buffer.alloc(0);
 
 export interface Http2Limits {
   readonly streams: number;
   readonly headerBytes: number;
-  /** What a stream may send before it is granted more. */
+  /** The initial receive window of each stream. */
   readonly windowBytes: number;
   readonly controlFrames: number;
-  /** From the preface to the client's settings, and from this side's last frame to the client's close. */
+  /** The time the client has to send its SETTINGS after the preface, and to close after our last frame. */
   readonly handshakeMs: number;
 }
 
 export interface Http2Events {
-  /** It may answer at once. Null: it wants nothing more of the request. */
+  /** Handles a new request and may respond synchronously. Returns null to ignore the rest of the request. */
   onRequest(stream: Stream, head: RequestHead): StreamListener | null;
-  /** A frame took as much work as so many bytes do. This may call `hold`. */
+  /** Reports the cost of a frame, measured in payload bytes. The callback may call `hold`. */
   onWork(bytes: number): void;
-  /** Frames wait for `flush`. */
+  /** Called when frames are waiting for `flush`. */
   onDirty(): void;
-  /** Less may be unsent now. */
+  /** Called when the amount of unsent data may have decreased. */
   onProgress(): void;
-  /** The client broke the protocol or a limit, and the connection ends. */
+  /** Called when the client violates the protocol or a limit. The connection then closes. */
   onFault(error: ConnectionError): void;
-  /** Anything else was thrown while a frame was handled, and the connection ends. */
+  /** Called when handling a frame throws an unexpected error. The connection then closes. */
   onBug(error: unknown): void;
 }
 
-/** The server's side of one HTTP/2 connection (RFC 9113), without push and priorities. Responses are made through `streams`. */
+/** The server side of an HTTP/2 connection (RFC 9113), without push or priorities. Respond through `streams`. */
 export class Http2Connection {
   readonly streams: Streams;
-  /** When bytes were last read, by the monotonic clock. */
+  /** The monotonic time at which bytes were last received. */
   heardAtMs = performance.now();
   readonly #socket: Duplex;
   readonly #limits: Http2Limits;
@@ -70,13 +70,13 @@ export class Http2Connection {
   readonly #budget: ControlBudget;
   readonly #blocks: HeaderBlocks;
   readonly #pings: PingAnswers;
-  /** Data that came since the connection's window was last filled up. */
+  /** The DATA bytes received since the connection window was last replenished. */
   #receivedBytes = 0;
-  /** Until then the client must have sent its settings, or closed. */
+  /** The deadline for the client's SETTINGS or, after we have closed our side, for the client's close. */
   #dueAtMs: number;
   #hasSettings = false;
   #pingedAtMs: number | null = null;
-  /** A second GOAWAY may not name a later stream than the first (6.8). */
+  /** A second GOAWAY must not name a higher stream ID than the first (RFC 9113, 6.8). */
   #lastIdTold = Infinity;
   #isHeld = false;
   #isPaused = false;
@@ -106,22 +106,22 @@ export class Http2Connection {
     this.#pings = new PingAnswers(this.#writer);
   }
 
-  /** All that waits in this process for the client. */
+  /** All the output for this client that is still buffered in this process. */
   get unsentBytes(): number {
     return this.#writer.unsentBytes + this.streams.sender.queuedBytes;
   }
 
-  /** The same without the data of responses that go on, whose writers heed `onWritable`. */
+  /** Like `unsentBytes`, but without the queued data of unfinished responses, whose writers wait for `onWritable`. */
   get backlogBytes(): number {
     return this.#writer.unsentBytes + this.streams.sender.endedBytes;
   }
 
-  /** The memory of frames and headers that are not whole yet. */
+  /** The memory held by incomplete frames and header blocks. */
   get partialBytes(): number {
     return this.#reader.keptBytes + this.#blocks.keptBytes;
   }
 
-  /** `head` is what was read of the socket already, from the preface on. */
+  /** `head` holds the bytes already read from the socket, starting with the preface. */
   start(head: Buffer): void {
     const { headerBytes, streams, windowBytes } = this.#limits;
     this.#writer.settings([
@@ -133,7 +133,7 @@ export class Http2Connection {
     this.#socket.on("data", (chunk: Buffer) => {
       this.heardAtMs = performance.now();
       this.#pingedAtMs = null;
-      // What was on its way is read away, or the kernel would reset the connection before the last frames are read.
+      // Keep reading after the end, or the kernel would reset the connection before the client reads our last frames.
       if (this.#hasEnded) this.#events.onWork(chunk.length);
       else this.#read(chunk);
     });
@@ -143,7 +143,7 @@ export class Http2Connection {
     this.#read(head);
   }
 
-  /** No frame is handled while it is held. */
+  /** Suspends or resumes the handling of frames. */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
     if (isHeld) this.#pauseOrResume();
@@ -156,14 +156,14 @@ export class Http2Connection {
     if (this.streams.takesNoMore && this.streams.size === 0) this.#end();
   }
 
-  /** Takes no more streams, and ends when those that are open have. */
+  /** Stops accepting streams, and closes the connection once the open streams have finished. */
   goAway(why: string): void {
     if (this.streams.takesNoMore || this.#hasEnded) return;
     this.streams.takesNoMore = true;
     this.#sendGoAway(ERROR.none, why);
   }
 
-  /** To be called now and then. Pings a silent client, and returns why the connection should be cut, if it should. */
+  /** Runs the periodic timeout checks and pings an idle client. Returns a reason to drop the connection, or null. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): string | null {
     if (this.#hasEnded) {
       if (nowMs >= this.#dueAtMs) this.destroy();
@@ -213,19 +213,19 @@ export class Http2Connection {
     this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
     if (this.#hasEnded) return false;
     if (this.#mayRead) return true;
-    // Whole frames may be left, and only a paused connection looks for them.
+    // Complete frames may remain buffered, and `#read` rescans the buffer only if the connection is paused.
     this.#pauseOrResume();
     return false;
   };
 
-  /** Returns the work that it took beyond its bytes. */
+  /** Handles a frame, and returns its processing cost in addition to its size. */
   #handle(frame: Frame): number {
     const { type } = frame;
     if (!this.#hasSettings && type !== FRAME.settings)
       throw new ConnectionError(ERROR.protocol, "the first frame is not SETTINGS");
     if (type === FRAME.headers || type === FRAME.continuation || this.#blocks.isUnfinished) {
       if (type !== FRAME.headers) this.#budget.spend();
-      // Headers that the table holds cost far less than bytes that are read.
+      // Decoded header bytes mostly come from the HPACK table, so they cost far less than received bytes.
       return this.#blocks.take(frame) >> 3;
     }
     if (type === FRAME.data) this.#data(frame);
@@ -242,7 +242,7 @@ export class Http2Connection {
     this.streams.onData(frame);
   }
 
-  /** Frames of unknown types are passed over (5.5). So is GOAWAY, which only concerns streams that a server begins. */
+  /** Ignores unknown frame types (RFC 9113, 5.5) and GOAWAY, which affects only server-initiated streams. */
   #control(frame: Frame): void {
     const { type, flags, streamId, bytes, from, to } = frame;
     this.#budget.spend();

@@ -1,13 +1,10 @@
 import { performance } from "@raftkv/protocol/timers";
 import { ConnectionError, ERROR } from "./errors.js";
 
-/** An empty bucket fills in this time. */
+/** The time in which an empty bucket refills completely. */
 const PERIOD_SECONDS = 10;
 
-/**
- * A token bucket for frames that carry no request: pings, settings, resets, empty frames and the like. Each is cheap to send and makes
- * a server work (RFC 9113, 10.5).
- */
+/** A token bucket that limits floods of pings, settings, resets, empty frames and the like (RFC 9113, 10.5). */
 export class ControlBudget {
   readonly #framesMax: number;
   readonly #onSpent: (frames: number) => void;
@@ -20,7 +17,7 @@ export class ControlBudget {
     this.#left = framesMax;
   }
 
-  /** @throws {ConnectionError} */
+  /** @throws {ConnectionError} if the budget is exhausted. */
   spend(frames = 1): void {
     this.#onSpent(frames);
     this.#left -= frames;
@@ -35,7 +32,7 @@ export class ControlBudget {
     );
   }
 
-  /** Clients answer data with window updates, and gRPC's also with a ping that measures the link. */
+  /** Adds tokens. Sending data earns some, because clients respond to it with window updates and pings. */
   earn(frames: number): void {
     this.#left = Math.min(this.#framesMax, this.#left + frames);
   }

@@ -11,7 +11,7 @@ export const ERROR = {
   enhanceYourCalm: 11,
 } as const;
 
-/** The client did something behind which its connection cannot go on (5.4.1). */
+/** A client error that is fatal to the whole connection (RFC 9113, 5.4.1). */
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
   readonly code: number;

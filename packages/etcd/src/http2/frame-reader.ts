@@ -5,7 +5,7 @@ import type { Frame } from "./frames.js";
 
 const NOTHING = Buffer.alloc(0);
 
-/** Cuts what a client sends into frames. Those that lie whole in a chunk are not copied. */
+/** Splits the client's bytes into frames. A frame that is contained in a single chunk is not copied. */
 export class FrameReader {
   readonly #rest = new ByteQueue();
   readonly #frame: Frame = { type: 0, flags: 0, streamId: 0, bytes: NOTHING, from: 0, to: 0 };
@@ -15,10 +15,7 @@ export class FrameReader {
     return this.#rest.capacity;
   }
 
-  /**
-   * Hands frames to `take` while that returns true, and keeps the rest for the next call, which needs no chunk.
-   * @throws {ConnectionError}
-   */
+  /** Passes frames to `take` until it returns false. A null chunk resumes from the buffer. @throws {ConnectionError} */
   read(chunk: Buffer | null, take: (frame: Frame) => boolean): void {
     if (chunk !== null && this.#rest.length === 0) {
       const at = this.#frames(chunk, take);
@@ -29,7 +26,7 @@ export class FrameReader {
     this.#rest.drop(this.#frames(this.#rest.view(), take));
   }
 
-  /** Returns how many bytes were used. */
+  /** Returns the number of bytes consumed. */
   #frames(bytes: Buffer, take: (frame: Frame) => boolean): number {
     let at = 0;
     if (!this.#hasPreface) {

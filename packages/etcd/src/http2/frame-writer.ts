@@ -7,15 +7,15 @@ const BUFFER_BYTES_MIN = 256;
 const BUFFER_BYTES_MAX = 128 * 1024;
 
 export interface FrameWriterEvents {
-  /** The first frame since the last `flush` was made. */
+  /** Called when the first frame since the last `flush` is buffered. */
   onDirty(): void;
-  /** The kernel has taken what a `flush` wrote. */
+  /** Called when the kernel has accepted the bytes of a `flush`. */
   onWritten(): void;
 }
 
-/** Lays frames one behind the other, so that all of a turn leave in one write. An idle one holds no buffer. */
+/** Buffers frames so that each event-loop turn needs only one write. An idle writer holds no buffer. */
 export class FrameWriter {
-  /** The client has named a size for its table of headers, and may insist on hearing ours (RFC 7541, 4.2). */
+  /** True if the client has set its header table size, so our next block must announce ours (RFC 7541, 4.2). */
   owesTableSize = false;
   readonly #socket: Writable;
   readonly #events: FrameWriterEvents;
@@ -23,7 +23,7 @@ export class FrameWriter {
   #filledBytes = 0;
   #buffer = NOTHING;
   #at = 0;
-  /** A turn is likely to need as much as the one before. */
+  /** The size of the next buffer, which is estimated from the previous flush. */
   #nextBytes = BUFFER_BYTES_MIN;
   readonly #written = (): void => this.#events.onWritten();
 
@@ -32,7 +32,7 @@ export class FrameWriter {
     this.#events = events;
   }
 
-  /** What was made and is still in this process. */
+  /** The bytes buffered here and in the socket. */
   get unsentBytes(): number {
     return this.#filledBytes + this.#at + this.#socket.writableLength;
   }
@@ -42,7 +42,7 @@ export class FrameWriter {
     this.#buffer.set(payload, at);
   }
 
-  /** A frame whose payload is one number. */
+  /** Writes a frame whose payload is one 32-bit integer. */
   word(type: number, streamId: number, value: number): void {
     const at = this.#begin(type, 0, streamId, 4);
     this.#buffer.writeUInt32BE(value, at);
@@ -93,7 +93,7 @@ export class FrameWriter {
     socket.uncork();
   }
 
-  /** Writes a frame's head, and returns where its payload goes. */
+  /** Writes a frame header, and returns the offset of the payload. */
   #begin(type: number, flags: number, streamId: number, length: number): number {
     const bytes = FRAME_HEAD_BYTES + length;
     if (bytes > this.#buffer.length - this.#at) this.#nextBuffer(bytes);

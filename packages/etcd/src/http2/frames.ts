@@ -1,9 +1,9 @@
-/** The numbers of RFC 9113, sections 4 and 6, and what can be checked of a frame by itself. */
+/** The constants of RFC 9113, sections 4 and 6, and the frame checks that need no connection state. */
 import { ConnectionError, ERROR } from "./errors.js";
 
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 export const FRAME_HEAD_BYTES = 9;
-/** Every peer takes frames of this size. This server neither sends nor takes larger ones. */
+/** Every peer must accept frames of this size. This server neither sends nor accepts larger ones. */
 export const FRAME_BYTES_MAX = 16_384;
 export const FIRST_WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
@@ -34,7 +34,7 @@ export const SETTING = {
 } as const;
 export const SETTING_BYTES = 6;
 
-/** The reader has one of these and fills it anew for each frame. The payload is `bytes` in [from, to). */
+/** The reader reuses one such object for all frames. The payload is `bytes` in [from, to). */
 export interface Frame {
   type: number;
   flags: number;
@@ -46,14 +46,14 @@ export interface Frame {
 
 interface Shape {
   readonly name: string;
-  /** Null: it may be of a stream or of the connection. */
+  /** True if the frame must belong to a stream, false if to the connection, and null if either is allowed. */
   readonly isOfStream: boolean | null;
   readonly fits: (bytes: number, flags: number) => boolean;
 }
 
 const any = (): boolean => true;
 
-/** By the type of frame. */
+/** Indexed by frame type. */
 const SHAPES: readonly Shape[] = [
   { name: "DATA", isOfStream: true, fits: any },
   { name: "HEADERS", isOfStream: true, fits: any },
@@ -71,7 +71,7 @@ const SHAPES: readonly Shape[] = [
   { name: "CONTINUATION", isOfStream: true, fits: any },
 ];
 
-/** @throws {ConnectionError} its size or its stream is none that its type may have. */
+/** @throws {ConnectionError} if the frame's size or stream ID is invalid for its type. */
 export function checkShape({ type, flags, streamId, from, to }: Frame): void {
   const shape = SHAPES[type];
   if (shape === undefined) return;
@@ -81,7 +81,7 @@ export function checkShape({ type, flags, streamId, from, to }: Frame): void {
     throw new ConnectionError(ERROR.frameSize, `${shape.name} came with ${to - from} bytes`);
 }
 
-/** Narrows the payload of DATA or HEADERS to what is not padding. @throws {ConnectionError} */
+/** Removes the padding from the payload of a DATA or HEADERS frame. @throws {ConnectionError} */
 export function stripPadding(frame: Frame): void {
   if ((frame.flags & FLAG.padded) === 0) return;
   if (frame.from < frame.to) frame.to -= frame.bytes[frame.from] as number;
@@ -89,7 +89,7 @@ export function stripPadding(frame: Frame): void {
   if (frame.from > frame.to) throw new ConnectionError(ERROR.protocol, "padding is longer than its frame");
 }
 
-/** Stream numbers and window increments have 31 bits. */
+/** Reads a stream ID or a window increment, both of which have 31 bits. */
 export function read31(bytes: Buffer, at: number): number {
   return bytes.readUInt32BE(at) & 0x7fff_ffff;
 }

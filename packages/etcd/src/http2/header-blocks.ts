@@ -5,7 +5,7 @@ import type { Frame } from "./frames.js";
 import { HeaderDecoder, headersTooLong } from "./header-decoder.js";
 import type { Streams } from "./streams.js";
 
-/** Joins HEADERS with its CONTINUATION frames, and gives the decoded block to its stream (RFC 9113, 4.3). */
+/** Joins a HEADERS frame with its CONTINUATION frames, and passes the decoded block to its stream (RFC 9113, 4.3). */
 export class HeaderBlocks {
   readonly #streams: Streams;
   readonly #bytesMax: number;
@@ -22,7 +22,7 @@ export class HeaderBlocks {
     this.#decoder = new HeaderDecoder(bytesMax);
   }
 
-  /** No other frame may come before the block is whole. */
+  /** While a block is unfinished, only its CONTINUATION frames may arrive. */
   get isUnfinished(): boolean {
     return this.#streamId !== 0;
   }
@@ -31,7 +31,7 @@ export class HeaderBlocks {
     return this.#pieces.capacity;
   }
 
-  /** Returns the size of the headers that it decoded. @throws {ConnectionError} */
+  /** Returns the decoded size of the headers, or 0 if the block is still unfinished. @throws {ConnectionError} */
   take(frame: Frame): number {
     if (!this.isUnfinished) this.#begin(frame);
     else if (frame.type !== FRAME.continuation || frame.streamId !== this.#streamId)

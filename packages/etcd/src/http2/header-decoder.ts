@@ -4,7 +4,7 @@ import type { HeaderField } from "./header-field.js";
 import { decodeHuffman } from "./huffman.js";
 import { STATIC_TABLE } from "./static-table.js";
 
-/** The size of the dynamic table that a connection begins with. This server never offers more. */
+/** The initial size of the dynamic table. This server never allows a larger one. */
 const TABLE_BYTES_MAX = 4096;
 
 export function headersTooLong(bytesMax: number): ConnectionError {
@@ -14,12 +14,12 @@ export function headersTooLong(bytesMax: number): ConnectionError {
   );
 }
 
-/** Decodes the header blocks of one connection (HPACK, RFC 7541). Every block must pass through, in order. */
+/** Decodes the header blocks of one connection (HPACK, RFC 7541). It must see every block, in order. */
 export class HeaderDecoder {
-  /** The size of the headers that were decoded last. */
+  /** The decoded size of the most recent block. */
   listBytes = 0;
   readonly #listBytesMax: number;
-  /** The newest is last. */
+  /** The dynamic table, with the newest entry last. */
   readonly #table: HeaderField[] = [];
   #tableBytes = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
@@ -82,7 +82,7 @@ export class HeaderDecoder {
       this.#tableBytes -= (this.#table.shift() as HeaderField).size;
   }
 
-  /** `mask` covers the bits that it has in its first byte (5.1). */
+  /** Reads an integer (RFC 7541, 5.1). `mask` selects its prefix bits in the first byte. */
   #integer(bytes: Buffer, to: number, mask: number): number {
     let value = this.#byte(bytes, to) & mask;
     if (value < mask) return value;

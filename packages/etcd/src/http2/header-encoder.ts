@@ -1,9 +1,9 @@
 import { STATIC_TABLE } from "./static-table.js";
 
-/** Tells a decoder that the dynamic table has no room from now on (RFC 7541, 6.3). */
+/** A size update that sets the dynamic table's size to 0 (RFC 7541, 6.3). */
 export const NO_TABLE = Buffer.of(0x20);
 
-/** Makes a header block without the dynamic table, so one block serves any number of responses on any connection. Text is Latin-1. */
+/** Encodes Latin-1 headers without the dynamic table, so that the block can be reused on any connection. */
 export function encodeHeaders(headers: Readonly<Record<string, string>>): Buffer {
   let block = "";
   for (const [name, value] of Object.entries(headers)) {

@@ -1,10 +1,10 @@
-/** A header. Its checks are made once, since the tables of HPACK give the same object again and again. */
+/** A header. It is validated once, on creation, because the HPACK tables return the same object many times. */
 export interface HeaderField {
   readonly name: string;
   readonly value: string;
-  /** What it counts for in tables and limits (RFC 7541, 4.1). */
+  /** The size that counts toward table and header limits (RFC 7541, 4.1). */
   readonly size: number;
-  /** Whether a request may have it (RFC 9113, 8.2). */
+  /** Whether the header is valid in a request (RFC 9113, 8.2). */
   readonly isAllowed: boolean;
 }
 
@@ -21,7 +21,7 @@ export function headerField(name: string, value: string): HeaderField {
   return { name, value, size: name.length + value.length + 32, isAllowed };
 }
 
-/** The first value under a name. */
+/** Returns the value of the first header with this name, or null. */
 export function headerValue(fields: readonly HeaderField[], name: string): string | null {
   for (const field of fields) if (field.name === name) return field.value;
   return null;

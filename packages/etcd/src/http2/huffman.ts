@@ -1,6 +1,6 @@
 import { CompressionError } from "./errors.js";
 
-/** The length in bits of each byte's code, and last that of the end mark (RFC 7541, appendix B). */
+/** The code length in bits for each byte value, followed by that of the EOS symbol (RFC 7541, appendix B). */
 const CODE_BITS = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28,
   28, 28, 28, 28, 28, 6, 10, 10, 12, 13, 6, 8, 11, 10, 10, 8, 11, 8, 6, 6, 6, 5, 5, 5, 6, 6, 6, 6, 6, 6, 6, 7,
@@ -15,8 +15,8 @@ const CODE_BITS = [
 const END_MARK = 256;
 
 /**
- * The code is canonical: sorted by length and then by symbol, its words count up. So the lengths determine it. A node's children are
- * at `2 * node` and behind that; a negative one is the complement of a symbol.
+ * The decoding tree. The Huffman code is canonical, so the code lengths determine it. The children of a node are
+ * at `2 * node` and `2 * node + 1`. A negative child is a leaf that holds the bitwise complement of its symbol.
  */
 const TREE = ((): Int16Array => {
   const tree = new Int16Array(2 * END_MARK);
@@ -36,10 +36,7 @@ const TREE = ((): Int16Array => {
 
 const SHORT = Buffer.allocUnsafeSlow(1024);
 
-/**
- * Gives one character for each byte.
- * @throws {CompressionError}
- */
+/** Decodes to a Latin-1 string. @throws {CompressionError} */
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
   const lengthMax = Math.ceil(((to - from) * 8) / 5);
   const text = lengthMax <= SHORT.length ? SHORT : Buffer.allocUnsafe(lengthMax);

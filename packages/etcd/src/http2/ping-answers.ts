@@ -2,12 +2,13 @@ import { setTimeout } from "@raftkv/protocol/timers";
 import type { FrameWriter } from "./frame-writer.js";
 import { FLAG, FRAME } from "./frames.js";
 
-/** An answer waits at most so long for other frames. */
+/** The longest time that an acknowledgement waits for other frames. */
 const WAIT_MS_MAX = 20;
 
 /**
- * Answers a client's pings. gRPC's clients send one behind nearly every response, to size their windows. Its answer leaves with the next
- * frames, since a write of its own would cost both sides as much as a call does. Any other ping is answered at once.
+ * Acknowledges a client's pings. gRPC clients ping after almost every response to size their windows. A separate write
+ * for that acknowledgement would cost as much as a call, so it is sent with the next frames. All other pings are
+ * acknowledged immediately.
  */
 export class PingAnswers {
   readonly #writer: FrameWriter;
@@ -19,12 +20,12 @@ export class PingAnswers {
     this.#writer = writer;
   }
 
-  /** `dataFrames` counts those that the connection has sent. */
+  /** `dataFrames` is the total number of DATA frames that the connection has sent. */
   answer(payload: Buffer, dataFrames: number): void {
     const mayWait = this.#held === null && dataFrames > this.#dataFramesAtPing;
     this.#dataFramesAtPing = dataFrames;
     this.release();
-    // A view would keep the whole chunk alive.
+    // Copy the payload, because a view would pin the whole socket chunk.
     this.#held = Buffer.from(payload);
     if (!mayWait) this.release();
     else if (!this.#isTimed) {
@@ -33,7 +34,7 @@ export class PingAnswers {
     }
   }
 
-  /** Frames the answer that waits, if one does. */
+  /** Writes the delayed acknowledgement, if there is one. */
   release(): void {
     if (this.#held !== null) this.#writer.frame(FRAME.ping, FLAG.ack, 0, this.#held);
     this.#held = null;

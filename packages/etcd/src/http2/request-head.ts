@@ -3,16 +3,15 @@ import type { HeaderField } from "./header-field.js";
 export interface RequestHead {
   readonly method: string;
   readonly path: string;
-  /** Null when it is not said. */
   readonly contentLength: number | null;
   readonly fields: readonly HeaderField[];
-  /** The size of the fields. */
+  /** The decoded size of the header fields. */
   readonly bytes: number;
 }
 
 const COLON = 0x3a;
 
-/** Null: the request is malformed (RFC 9113, 8.1.1 and 8.3.1). That includes CONNECT, which this server does not know. */
+/** Returns null if the request is malformed (RFC 9113, 8.1.1 and 8.3.1) or is a CONNECT, which is not supported. */
 export function requestHeadOf(fields: readonly HeaderField[], bytes: number): RequestHead | null {
   let method = "";
   let path = "";

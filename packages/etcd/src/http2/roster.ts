@@ -1,9 +1,9 @@
 export interface Listed {
-  /** Where the roster keeps it; -1 when it is in none. */
+  /** The item's index in its roster, or -1 if it is not in one. */
   place: number;
 }
 
-/** A set of short-lived items, in no order. A `Set` would keep them alive through its old tables (see `ByNumber`). */
+/** An unordered set of short-lived items. A `Set` would retain deleted items in its old tables (see `ByNumber`). */
 export class Roster<Item extends Listed> {
   readonly #items: Item[] = [];
 
@@ -25,7 +25,7 @@ export class Roster<Item extends Listed> {
     item.place = -1;
   }
 
-  /** A copy, so items may come and go while it is read. */
+  /** Returns a copy, so the roster may be modified during iteration. */
   all(): Item[] {
     return this.#items.slice();
   }

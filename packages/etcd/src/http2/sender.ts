@@ -4,41 +4,40 @@ import type { FrameWriter } from "./frame-writer.js";
 import { FIRST_WINDOW_BYTES, FLAG, FRAME, FRAME_BYTES_MAX, WINDOW_BYTES_MAX } from "./frames.js";
 import type { Stream } from "./stream.js";
 
-/** No more data is framed while so much waits for the socket. It stays with its streams, which take turns and can be reset. */
+/** Above this much unsent output, data stays in the stream queues, where it can still be interleaved or dropped. */
 export const SOCKET_BYTES_MAX = 512 * 1024;
-/** A stream with so much queued should wait. */
+/** `write` signals backpressure once a stream has this much queued. */
 const QUEUE_BYTES_MAX = 64 * 1024;
-/** Two window updates and a ping, and one to spare. */
+/** The control frames that a client earns per DATA frame: two window updates, a ping and one spare. */
 const CONTROL_FRAMES_FOR_DATA = 4;
-/** The rest of a request that was answered early, and the client's reset of it. */
+/** The control frames earned per finished response: the rest of a request that was answered early, and a reset. */
 const CONTROL_FRAMES_FOR_END = 2;
-/** A smaller part of a message earns the client nothing, or a window of one byte would pay for its own updates. */
+/** Smaller partial frames earn nothing. Otherwise a one-byte window would pay for its own window updates. */
 const EARNING_BYTES_MIN = 1024;
 
-/** Sends the responses of one connection as far as the client's windows and the socket allow (RFC 9113, 5.2). */
+/** Sends one connection's responses as fast as the client's windows and the socket allow (RFC 9113, 5.2). */
 export class Sender {
-  /** Of all streams. */
   queuedBytes = 0;
-  /** Of the streams whose response is complete. */
+  /** The bytes queued on streams whose response is complete. */
   endedBytes = 0;
-  /** Since the connection began. */
+  /** The total number of DATA frames sent. */
   dataFrames = 0;
   readonly #writer: FrameWriter;
   readonly #budget: ControlBudget;
   readonly #onSent: (stream: Stream) => void;
-  /** Streams with queued data and perhaps a window of their own, in the order of their turns. */
+  /** The streams that have queued data and may have window left, in round-robin order. */
   readonly #ready = new Set<Stream>();
   #window = FIRST_WINDOW_BYTES;
   #streamWindow = FIRST_WINDOW_BYTES;
 
-  /** `onSent`: a stream's trailers have left. */
+  /** `onSent` is called when a stream's last frame has been written. */
   constructor(writer: FrameWriter, budget: ControlBudget, onSent: (stream: Stream) => void) {
     this.#writer = writer;
     this.#budget = budget;
     this.#onSent = onSent;
   }
 
-  /** What cannot leave now is queued: as a copy if the bytes are `borrowed`. False: the next should wait for `onWritable`. */
+  /** Sends what fits and queues the rest, as a copy if `isBorrowed`. On false, the caller should await `onWritable`. */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
     const sent = stream.queue === null ? this.#send(stream, bytes, Infinity) : 0;
     if (sent === bytes.length) return !stream.wantsDrain;
@@ -56,7 +55,6 @@ export class Sender {
     if (stream.queue === null) this.#finish(stream, trailers);
   }
 
-  /** The stream has closed. */
   forget(stream: Stream): void {
     if (stream.queue === null) return;
     this.#count(stream, -stream.queuedBytes);
@@ -64,27 +62,27 @@ export class Sender {
     this.#ready.delete(stream);
   }
 
-  /** @throws {ConnectionError} */
+  /** Enlarges the connection's send window. @throws {ConnectionError} */
   widen(bytes: number): void {
     this.#window += bytes;
     if (this.#window > WINDOW_BYTES_MAX) throw windowTooLarge();
   }
 
-  /** False: the window has become too large. */
+  /** Enlarges a stream's send window. Returns false if the window overflows. */
   widenStream(stream: Stream, bytes: number): boolean {
     stream.sendCredit += bytes;
     if (stream.queue !== null) this.#ready.add(stream);
     return this.#streamWindow + stream.sendCredit <= WINDOW_BYTES_MAX;
   }
 
-  /** @throws {ConnectionError} */
+  /** Applies the client's SETTINGS_INITIAL_WINDOW_SIZE. @throws {ConnectionError} */
   setStreamWindow(bytes: number, streams: Iterable<Stream>): void {
     if (bytes > WINDOW_BYTES_MAX) throw windowTooLarge();
     this.#streamWindow = bytes;
     for (const stream of streams) if (!this.widenStream(stream, 0)) throw windowTooLarge();
   }
 
-  /** Sends what has room now, a frame of each stream in turn. */
+  /** Sends as much queued data as fits, one frame per stream in round-robin order. */
   pump(): void {
     if (this.#ready.size === 0) return;
     for (const stream of this.#ready) {
@@ -98,7 +96,7 @@ export class Sender {
     return this.#window > 0 && this.#writer.unsentBytes < SOCKET_BYTES_MAX;
   }
 
-  /** Whether the stream wants another turn. */
+  /** Sends at most one frame, and returns whether the stream should stay in the ready set. */
   #takeTurn(stream: Stream): boolean {
     const queue = stream.queue as Uint8Array[];
     const first = queue[stream.queueAt] as Uint8Array;
@@ -123,7 +121,7 @@ export class Sender {
     return false;
   }
 
-  /** Returns how many bytes were framed. */
+  /** Returns the number of bytes sent. */
   #send(stream: Stream, bytes: Uint8Array, bytesMax: number): number {
     const to = Math.min(bytes.length, bytesMax, this.#streamWindow + stream.sendCredit);
     let at = 0;

@@ -9,7 +9,7 @@ const ROWS = `
   if-none-match if-range if-unmodified-since last-modified link location max-forwards proxy-authenticate proxy-authorization range
   referer refresh retry-after server set-cookie strict-transport-security transfer-encoding user-agent vary via www-authenticate`;
 
-/** RFC 7541, appendix A; its index 1 is the first. In the rows above an underscore stands for a space. */
+/** The HPACK static table (RFC 7541, appendix A), whose indexes start at 1. In `ROWS`, "_" represents a space. */
 export const STATIC_TABLE: readonly HeaderField[] = ROWS.trim()
   .split(/\s+/)
   .map((row) => {

@@ -1,36 +1,35 @@
 import type { RequestHead } from "./request-head.js";
 
-/** Takes what comes on one stream. */
 export interface StreamListener {
-  /** The bytes in [from, to), which may be none. They stay as they are, but keep a larger buffer alive. */
+  /** Delivers the bytes in [from, to), possibly none. They are never overwritten, but they pin a larger buffer. */
   onData(bytes: Buffer, from: number, to: number, isEnd: boolean): void;
-  /** What was queued has left, after `write` returned false. */
+  /** Called when the queue has drained after `write` returned false. */
   onWritable(): void;
-  /** The stream or its connection ended before the response did. */
+  /** Called if the stream or its connection closes before the response is complete. */
   onReset(): void;
 }
 
-/** The state of one request and its response. Only the connection and its sender change it. */
+/** The state of one request and its response. Only the connection and its sender modify it. */
 export class Stream {
   readonly id: number;
-  /** Null until the request is accepted, and again once its response has ended. */
+  /** Null until the request is accepted, and again after the response has ended. */
   listener: StreamListener | null = null;
-  /** So much may the client still send. */
+  /** The number of bytes that the client may still send. */
   receiveWindow: number;
-  /** Of a body whose length was named. */
+  /** The body bytes still expected, or null if the request has no `content-length`. */
   bodyBytesLeft: number | null;
   hasRequestEnded = false;
   isClosed = false;
-  /** See `Roster`. */
+  /** The stream's index in its `Roster`. */
   place = -1;
-  /** What the client has granted less what was sent. Its setting for new streams comes on top, and may change (6.9.2). */
+  /** Window updates minus bytes sent. The send window is this plus the client's current initial window size. */
   sendCredit = 0;
-  /** Data that waits for a window or for the socket, from `queueAt` on. */
+  /** The data waiting for window or socket space, starting at index `queueAt`. */
   queue: Uint8Array[] | null = null;
   queueAt = 0;
   queuedBytes = 0;
   wantsDrain = false;
-  /** They follow the queue. */
+  /** The trailers to send after the queued data. */
   trailers: Buffer | null = null;
 
   constructor(id: number, { contentLength }: RequestHead, receiveWindow: number) {

@@ -14,7 +14,7 @@ import type { StreamListener } from "./stream.js";
 
 const NOTHING = Buffer.alloc(0);
 
-/** The streams that are open on all connections of a server. */
+/** The number of open streams across all connections of a server. */
 export interface StreamCount {
   open: number;
 }
@@ -24,28 +24,28 @@ export interface StreamsOptions {
   readonly writer: FrameWriter;
   readonly budget: ControlBudget;
   readonly streamsMax: number;
-  /** What a new stream may send. */
+  /** The initial receive window of each stream. */
   readonly windowBytes: number;
-  /** It may answer at once. Null: it wants nothing more of the request. */
+  /** Handles a new request and may respond synchronously. Returns null to ignore the rest of the request. */
   readonly onRequest: (stream: Stream, head: RequestHead) => StreamListener | null;
 }
 
-/** The streams of one connection, from their headers until they close (RFC 9113, 5.1). Methods for frames throw `ConnectionError`. */
+/** Manages the lifecycle of one connection's streams (RFC 9113, 5.1). The frame handlers throw `ConnectionError`. */
 export class Streams {
   readonly sender: Sender;
-  /** The highest stream that was begun. */
+  /** The highest stream ID that the client has used. */
   lastId = 0;
-  /** Later streams are passed over: the client has been told to make them elsewhere. */
+  /** True after GOAWAY has been sent. New streams are then refused. */
   takesNoMore = false;
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
   readonly #open = new ByNumber<Stream>();
-  /** The same streams, for the frames that concern all of them. */
+  /** The same streams as `#open`, in a form that can be iterated. */
   readonly #roster = new Roster<Stream>();
-  /** Frames that were on their way may still come for the streams that this side has reset, which are none above this one. */
+  /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
   #hasSkippedIds = false;
-  /** A client that has not seen the settings yet may fill the window that the protocol begins with. */
+  /** Extra window allowed until the client acknowledges our SETTINGS, since it may still assume the default size. */
   #overdraftBytes: number;
 
   constructor(options: StreamsOptions) {
@@ -59,30 +59,30 @@ export class Streams {
     return this.#open.size;
   }
 
-  /** Begins the response. */
   respond(stream: Stream, headers: Buffer): void {
     if (!stream.isClosed) this.#writer.headers(stream.id, headers, false);
   }
 
-  /** False: the next should wait for `onWritable`. Bytes that are not borrowed must stay as they are. */
+  /**
+   * On false, the caller should await `onWritable`. Unless `isBorrowed`, the bytes are not copied and must not change.
+   */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
     return stream.isClosed || this.sender.write(stream, bytes, isBorrowed);
   }
 
-  /** Ends the response with trailers, which may be empty, or with its only headers. The stream's listener hears no more. */
+  /** Ends the response with trailers (possibly empty) or a headers-only block, and detaches the stream's listener. */
   end(stream: Stream, headers: Buffer): void {
     stream.listener = null;
     if (!stream.isClosed) this.sender.end(stream, headers);
   }
 
-  /** Breaks the response off. */
   abort(stream: Stream): void {
     if (stream.isClosed) return;
     this.#reset(stream.id, ERROR.internal);
     this.#close(stream);
   }
 
-  /** Lets the client send so many bytes from now on. */
+  /** Raises the stream's receive window to `bytes`. */
   grant(stream: Stream, bytes: number): void {
     if (bytes <= stream.receiveWindow || stream.hasRequestEnded || stream.isClosed) return;
     this.#writer.word(FRAME.windowUpdate, stream.id, bytes - stream.receiveWindow);
@@ -98,7 +98,7 @@ export class Streams {
     this.sender.setStreamWindow(bytes, this.#roster.all());
   }
 
-  /** `isSound` is false when its frame makes the stream depend on itself. */
+  /** `isSound` is false if the frame's priority field makes the stream depend on itself. */
   onHeaders(id: number, fields: HeaderField[], bytes: number, isEnd: boolean, isSound: boolean): void {
     if (id % 2 === 0) throw new ConnectionError(ERROR.protocol, `a client may not begin stream ${id}`);
     if (id <= this.lastId) {
@@ -153,7 +153,6 @@ export class Streams {
     else if (!this.sender.widenStream(stream, bytes)) this.#fault(stream, ERROR.flowControl);
   }
 
-  /** The connection has ended. */
   closeAll(): void {
     for (const stream of this.#roster.all()) this.#close(stream);
   }
@@ -179,7 +178,7 @@ export class Streams {
     stream.listener?.onData(bytes, from, to, isEnd);
   }
 
-  /** Undefined: it has closed. */
+  /** Returns undefined if the stream has closed, and throws if it was never opened. */
   #find(id: number): Stream | undefined {
     if (id > this.lastId || id % 2 === 0)
       throw new ConnectionError(ERROR.protocol, `a frame came for stream ${id}, which has not begun`);
@@ -187,7 +186,7 @@ export class Streams {
   }
 
   #responseSent(stream: Stream): void {
-    // The rest of the request is of no use any more (8.1).
+    // The rest of the request is no longer needed (RFC 9113, 8.1).
     if (!stream.hasRequestEnded) this.#reset(stream.id, ERROR.none);
     this.#close(stream);
   }

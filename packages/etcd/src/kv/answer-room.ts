@@ -1,23 +1,24 @@
 import { PAGE_BYTES } from "./range-scan.js";
 
-/** Beyond this, large answers are made one at a time. */
+/** Once all responses together use this much memory, only the oldest may keep growing. */
 const SHARED_BYTES = 64 * 1024 * 1024;
 
-/** The memory that one answer takes until its client has it. */
+/** The memory reserved for one response until it has been sent. */
 export interface Room {
   bytes: number;
   goOn: (() => void) | null;
 }
 
 /**
- * Bounds the memory of all answers to ranges (C7). An answer is one message that begins with its length, so all of it is made before any
- * leaves. The oldest may grow while others wait, so that all come to their end. Any may read its first page, so that small ones never
- * wait; but one that must wait then keeps nothing of it, or thousands of calls would keep a page each.
+ * Bounds the total memory of range responses (C7). A response starts with its length, so it must be built completely
+ * before it is sent. The oldest response may grow while the others wait, which guarantees progress. Every response may
+ * read its first page, so small ones never wait. A response that then has to wait discards that page, or thousands of
+ * waiting calls would hold a page each.
  */
 export class AnswerRoom {
   readonly #answerBytesMax: number;
   readonly #sharedBytes: number;
-  /** Those that are being made; the oldest comes first. */
+  /** The responses that are being built, oldest first. */
   readonly #growing = new Set<Room>();
   #bytes = 0;
   #wholeBytes = 0;
@@ -38,15 +39,15 @@ export class AnswerRoom {
     room.bytes = bytes;
   }
 
-  /** If not, `room.goOn` is called once it may. */
+  /** Returns whether the response may read another page. If not, `room.goOn` is called when it may. */
   mayGrow(room: Room): boolean {
     const [oldest] = this.#growing;
     if (room !== oldest) return this.#bytes <= this.#sharedBytes;
-    // It waits only for answers that are whole, since those go without its help.
+    // The oldest response waits only for finished ones, which free their memory without depending on it.
     return this.#wholeBytes <= this.#answerBytesMax;
   }
 
-  /** The answer is whole, and holds its bytes until it leaves. */
+  /** Marks the response as finished. Its memory stays reserved until `leave`. */
   made(room: Room): void {
     this.#growing.delete(room);
     this.#wholeBytes += room.bytes;
@@ -63,7 +64,7 @@ export class AnswerRoom {
     for (const other of this.#growing) {
       if (!this.mayGrow(other)) return;
       if (other.goOn === null) continue;
-      // Its next page counts from now on, so that not all who wait go on at once.
+      // Reserve its next page now, so that the waiting responses do not all resume at once.
       this.resize(other, other.bytes + PAGE_BYTES);
       other.goOn();
       other.goOn = null;

@@ -1,4 +1,4 @@
-/** Turns valid requests into commands of the state machine, operation for operation. */
+/** Translates validated requests into state machine commands, with one operation for each operation of the request. */
 import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
 import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
 import { leaseNumberOf } from "../lease/lease-ids.js";
@@ -54,7 +54,7 @@ function getOf(request: RangeRequest): TxnGet {
     keysOnly: request.keys_only,
     countOnly,
   };
-  // The response sorts these, and so needs their values.
+  // These entries are sorted when the response is built, which may need their values.
   if (!countOnly && sortsFirstKeysOnly(request))
     return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
   const isOneKey = request.range_end.length === 0;
@@ -65,13 +65,13 @@ function getOf(request: RangeRequest): TxnGet {
     : { ...get, extra: { revision, sortBy, countAll } };
 }
 
-/** Stands for an operation on a range that holds nothing. Its result is not looked at, but a wrong revision is still refused. */
+/** Replaces an operation on an empty range. Its result is ignored, but an invalid revision is still rejected. */
 function placeholder(key: Uint8Array, revision: number): TxnGet {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
   return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };
 }
 
-/** None for a compare that holds whatever is stored. */
+/** Translates one compare. Returns an empty list if the compare is always true. */
 function comparesOf(request: CompareRequest): Compare[] {
   const range = rangeOf(request);
   const relation = RELATIONS[request.result];
@@ -79,7 +79,7 @@ function comparesOf(request: CompareRequest): Compare[] {
     holds ? [] : [{ range: singleKey(request.key), target: "version", relation: "<", operand: 0 }];
   if (request.target === COMPARE_TARGET.VALUE) {
     if (range === null) return settled(false);
-    // etcd lets a relation that it does not know hold, but no compare of values holds for a missing key.
+    // In etcd an unknown relation is true, except that a value compare on a missing key is always false.
     if (relation === undefined) return [{ range, target: "version", relation: ">", operand: 0 }];
     return [{ range, target: "value", relation, operand: request.value ?? NO_BYTES }];
   }
@@ -88,7 +88,7 @@ function comparesOf(request: CompareRequest): Compare[] {
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
   if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
     return [{ range, target, relation, operand: leaseNumberOf(operand) }];
-  // No stored number is negative, and those of a missing key are 0.
+  // Stored numbers are never negative and are 0 for a missing key, so the outcome is known in advance.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }

@@ -3,9 +3,9 @@ import type { LeaseIds } from "../lease/lease-ids.js";
 import type { Id } from "../wire/index.js";
 
 const NUMBERS = 8;
-/** Seven tags, three lengths and four numbers. */
+/** The most that an entry adds to its key and value: seven tags, three lengths and four integers. */
 const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
-/** Below this a loop is quicker than the call that copies. */
+/** Up to this size, a loop is faster than `Buffer.copy`. */
 const SHORT_BYTES = 48;
 
 const TAG = {
@@ -18,7 +18,9 @@ const TAG = {
   lease: 0x30,
 } as const;
 
-/** Encodes entries as the field `kvs` of a `RangeResponse`, from where they lie and without an object for each. */
+/**
+ * Encodes entries as the `kvs` field of a `RangeResponse`, directly from their buffers and without creating objects.
+ */
 export function encodeList({ length, numbers, sources }: RangeList["entries"], ids: LeaseIds): Buffer {
   const number = (at: number): number => numbers[at] as number;
   let bytesMax = length * OVERHEAD_BYTES_MAX;
@@ -65,7 +67,7 @@ function sizeOf(value: Id): number {
   return bytes;
 }
 
-/** Writes a tag and a varint. Returns where they end. */
+/** Writes a tag and a varint, and returns the offset after them. */
 function writeField(target: Buffer, from: number, tag: number, value: Id): number {
   let at = from;
   let rest = value;

@@ -6,11 +6,11 @@ import type { Init, KeyValue } from "../wire/index.js";
 
 export interface Keys {
   readonly key: Uint8Array;
-  /** Empty: the key alone. One zero byte: up to the last key. */
+  /** An empty `range_end` selects only `key`. A single zero byte selects all keys from `key` onward. */
   readonly range_end: Uint8Array;
 }
 
-/** Null for a range that ends at its start or before it, which holds nothing. */
+/** Returns null if the range is empty because its end is not after its start. */
 export function rangeOf({ key, range_end: end }: Keys): KeyRange | null {
   if (end.length === 0) return singleKey(key);
   if (end.length === 1 && end[0] === 0) return { start: key, end: null };

@@ -53,7 +53,7 @@ export function kvRoutes(member: LocalMember): Route[] {
       refuseUnderAlarm(member, false);
       if (revision > 0) await caller.write({ kind: "compact", revision: clamped(revision) });
       else {
-        // Revision 0 compacts nothing, and is in order as long as nothing else was compacted.
+        // Compacting to revision 0 is a no-op, which succeeds only if the store has never been compacted.
         const floor = await caller.read({
           linearizable: true,
           isLarge: false,
@@ -119,7 +119,7 @@ async function deleteRange(
 async function deleteKeys(caller: Caller, range: KeyRange, wantPrevious: boolean): Promise<CommandResult> {
   const command = { kind: "delete", range, wantPrevious } as const;
   const result = await caller.propose(command);
-  // The large form takes many more keys, but only the newest format of the log has it.
+  // A large delete can remove many more keys, but it is only a fallback because it needs the newest log format.
   const isTooMany = result.kind === "refused" && "rangeDeleteKeysMax" in result.facts;
   return isTooMany ? caller.propose({ ...command, isLarge: true }) : result;
 }
@@ -158,14 +158,16 @@ async function txn(
     : answered);
 }
 
-/** The usual errors tell a client that nothing was done, and some make it send the request again. */
+/**
+ * Reports a failure after a successful write. The usual errors imply that nothing was written and may cause a retry.
+ */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its answer is lost: ${message}`;
   return refuse(ownError(STATUS.unknown, text));
 }
 
-/** Carries out a transaction that writes nothing, without the log. */
+/** Runs a read-only transaction without going through the log. */
 function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<CommandResult> {
   return caller.read({
     linearizable,
@@ -175,7 +177,7 @@ function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<C
   });
 }
 
-/** etcd takes a transaction of compares alone for serializable too. Nobody has asked for a stale answer then, so it is not here. */
+/** Unlike etcd, we keep a compare-only transaction linearizable, since the client did not ask for a stale result. */
 function isSerializable({ failure, success }: TxnRequest): boolean {
   const ops = [...success, ...failure];
   return ops.length > 0 && ops.every((op) => op.request_range?.serializable === true);

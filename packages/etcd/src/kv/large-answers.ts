@@ -1,6 +1,7 @@
 /**
- * Transactions and deletes that find more than the state machine answers at once. They are carried out without the reads that history
- * can answer, and those are made afterwards, page by page, at the revision before the request or at its own.
+ * Handles transactions and deletes whose results are too large for the state machine to return. The request is executed
+ * without the reads that history can serve. The deferred reads run afterwards, page by page, at the revision just
+ * before or just after the request.
  */
 import type { KeyRange } from "@raftkv/protocol";
 import { DeleteRangeResponse, NO_BYTES, PutResponse, RangeRequest, RangeResponse } from "../wire/index.js";
@@ -13,16 +14,17 @@ import { clamped } from "./selection.js";
 
 const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
 
-/** Gives an encoded `RangeResponse` without its header: pieces with entries, and a last one with the totals. */
+/**
+ * Returns an encoded `RangeResponse` without its header. The last piece holds the totals, and the others the entries.
+ */
 export type ReadRange = (request: RangeRequest) => Promise<Uint8Array[]>;
 
-/** Of the keys as the request found them, and as it left them. */
 export interface Revisions {
   readonly before: number;
   readonly after: number;
 }
 
-/** A transaction, split into what the state machine does and what is read from history. */
+/** A transaction, split into the part that the state machine executes and the reads that are served from history. */
 export class SplitTxn {
   readonly #request: TxnRequest;
   readonly #later = new Map<RequestOp, keyof Revisions>();
@@ -33,12 +35,12 @@ export class SplitTxn {
     this.#plan(operationsOf(request.failure));
   }
 
-  /** The same compares and writes. What is read later finds next to nothing in it. */
+  /** The transaction with the same compares and writes, but with each deferred read reduced to a trivial one. */
   get withoutReads(): TxnRequest {
     return this.#stripped(this.#request);
   }
 
-  /** Encodes the whole `TxnResponse`, given the one to `withoutReads`. */
+  /** Encodes the full `TxnResponse`, given the response to `withoutReads`. */
   pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Uint8Array[]> {
     const ofTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
       const pieces: Uint8Array[][] = [[encode(TxnResponse, head)]];
@@ -60,14 +62,14 @@ export class SplitTxn {
       const keys = keysOf(op);
       if (op.request_put === null)
         return field(TAG.delete, await deletePieces(keys, short.response_delete_range ?? {}, revision, read));
-      // The entry of a `PutResponse` has the same tag as those of a range.
+      // `PutResponse.prev_kv` has the same tag as `RangeResponse.kvs`, so the bytes can be reused.
       const previous = await entriesAt(keys, revision, read);
       return field(TAG.put, [encode(PutResponse, short.response_put ?? {}), ...previous]);
     };
     return ofTxn(this.#request, response);
   }
 
-  /** History does not have what a get finds between two writes to its range, so such a get stays with the state machine. */
+  /** Chooses the reads to defer. A get between two writes to its range cannot be, since history lacks that state. */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));
     const written = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));
@@ -97,7 +99,7 @@ export class SplitTxn {
   }
 }
 
-/** Encodes the `DeleteRangeResponse` with the entries that the keys had at `revision`. */
+/** Encodes a `DeleteRangeResponse` whose `prev_kvs` are the entries at `revision`. */
 export async function deletePieces(
   keys: Keys,
   response: Init<DeleteRangeResponse> | Encoded,
@@ -115,7 +117,7 @@ async function entriesAt({ key, range_end }: Keys, revision: number, read: ReadR
   return (await read(request)).slice(0, -1);
 }
 
-/** In their order, with both branches of nested transactions. */
+/** Flattens the operations in order, including both branches of nested transactions. */
 function operationsOf(branch: readonly RequestOp[]): RequestOp[] {
   return branch.flatMap((op) =>
     op.request_txn === null ? [op] : operationsOf([...op.request_txn.success, ...op.request_txn.failure]),

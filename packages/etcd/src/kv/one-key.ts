@@ -1,4 +1,6 @@
-/** The put and the read of one key. Most calls are these, so each is one object and no promise. */
+/**
+ * The fast paths for a single-key put and get. These are the most common calls, so each uses one object and no promise.
+ */
 import type { CommandResult } from "@raftkv/fsm";
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { ServiceData, Read, RequestRefusal, WriteAnswer } from "@raftkv/node";
@@ -12,7 +14,7 @@ import type { PutResponse, RangeRequest, RangeResponse } from "../wire/index.js"
 import { toKeyValue } from "./keys.js";
 import { boundsOf, clamped, hasBounds, isWithin } from "./selection.js";
 
-/** Of a put that does not ask for what was there before. */
+/** Replies to a put that does not request `prev_kv`. */
 export class PutAnswer implements WriteAnswer {
   readonly #member: LocalMember;
   readonly #call: Call<PutResponse>;
@@ -48,7 +50,7 @@ export class KeyRead implements Read<Entry | null> {
     this.#call = call;
   }
 
-  /** It is made only where authentication is on. */
+  /** A getter, so that the range is allocated only when authentication is on. */
   get needs(): KeyRange {
     return singleKey(this.#request.key);
   }

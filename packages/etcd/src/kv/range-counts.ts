@@ -4,11 +4,11 @@ const COUNTS_MAX = 1_024;
 const BOUNDS_BYTES_MAX = 2_048;
 
 /**
- * How many keys ranges had at their revisions, which never changes. etcd tells the count of the whole range with every page, and
- * Kubernetes relies on it. Each page leaves the count of the rest here, so that a paged list counts once and not once a page.
+ * Caches the number of keys in a range at a given revision, which never changes. etcd returns the count of the whole
+ * range with every page, and Kubernetes relies on it. Each page caches the count of the remaining range, so a paginated
+ * list counts the keys only once.
  */
 export class RangeCounts {
-  /** The oldest comes first. */
   readonly #counts = new Map<string, number>();
 
   get(range: KeyRange, revision: number): number | null {

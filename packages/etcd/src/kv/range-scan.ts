@@ -8,9 +8,9 @@ export const PAGE_BYTES = 1024 * 1024;
 
 export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;
 
-/** Reads ranges at one revision, page by page. Each page takes its turn among the ranges of all clients (C5). */
+/** Reads ranges at one revision, page by page. Each page is scheduled in turn with other clients' range reads (C5). */
 export class RangeScan {
-  /** The store's revision when the scan began, which is not the one that it reads if it reads the past. */
+  /** The store's revision when the scan began. It differs from `revision` for a historical read. */
   readonly latestRevision: number;
   readonly #caller: Caller;
   readonly #held: HeldRevision;
@@ -21,7 +21,7 @@ export class RangeScan {
     this.latestRevision = latestRevision;
   }
 
-  /** The caller must `release` it. @param range null has no keys. @param revision 0 is the latest. */
+  /** Starts a scan, which the caller must `release`. A null range is empty, and revision 0 means the latest. */
   static begin(
     caller: Caller,
     range: KeyRange | null,
@@ -49,7 +49,7 @@ export class RangeScan {
     return (await this.#page({ range, countOnly: true })).count ?? 0;
   }
 
-  /** Gives at most `query.limit` entries. Returns the part of the range behind them; null when no key of it matches. */
+  /** Passes up to `query.limit` entries to `take`. Returns the rest of the range, or null if no more keys match. */
   async each(
     range: KeyRange,
     query: ScanQuery,
@@ -73,7 +73,7 @@ export class RangeScan {
 
   #page(query: RangeQuery): Promise<RangeList> {
     const caller = this.#caller;
-    // The revision is fixed, so no page needs the leader's word again.
+    // The revision is fixed, so a page does not need to confirm leadership again.
     return caller.read({
       linearizable: false,
       isLarge: true,
@@ -84,7 +84,7 @@ export class RangeScan {
   }
 }
 
-/** Of keys and values. */
+/** Returns the total size of the keys and values. */
 export function bytesOf({ length, numbers }: RangeList["entries"]): number {
   let bytes = 0;
   for (let at = 0; at < length * 8; at += 8)

@@ -21,11 +21,11 @@ import { boundsOf, clamped, comparatorOf, hasBounds, sortsFirstKeysOnly } from "
 import { sendPieces } from "./send-pieces.js";
 import { SortedRuns } from "./sorted-runs.js";
 
-/** What an entry takes as an object, beside its key and its value. */
+/** The approximate memory overhead of an entry object, excluding its key and value. */
 const ENTRY_BYTES = 256;
 const PIECE_BYTES = 1024 * 1024;
 
-/** Thrown at an answer that may not keep its first page. */
+/** Thrown when a response must discard its first page and wait for memory. */
 const NO_ROOM = new Error("there is no room for another large answer");
 
 interface Job {
@@ -34,21 +34,20 @@ interface Job {
   readonly range: KeyRange;
   readonly scan: RangeScan;
   readonly room: Room;
-  /** The encoded entries of the response. */
   readonly pieces: Uint8Array[];
-  /** What the earlier ranges of the same answer take. */
+  /** The memory used by the earlier ranges of the same response. */
   readonly bytesBefore: number;
-  /** It may keep what it has read while it waits for room. */
+  /** Whether the job may keep the pages it has read while it waits for memory. */
   isAdmitted: boolean;
 }
 
 interface Totals {
   readonly more: boolean;
-  /** All keys of the range, whatever the limit and the bounds on revisions leave of them. */
+  /** The number of keys in the range, ignoring the limit and the revision filters. */
   readonly count: number;
 }
 
-/** Answers ranges of any size, in short turns. */
+/** Serves range requests of any size without blocking the event loop for long. */
 export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #room: AnswerRoom;
@@ -83,7 +82,7 @@ export class Ranges {
     }
   }
 
-  /** Sends an answer that `make` puts together of several ranges. Each must name a revision that this member has applied. */
+  /** Sends a response that `make` assembles from several ranges, each at a revision that this member has applied. */
   async answerOfMany(
     caller: Caller,
     call: Call<unknown>,
@@ -183,7 +182,7 @@ export class Ranges {
     return count;
   }
 
-  /** Notes that this range takes `ownBytes` now, and waits until there is room for its next page. */
+  /** Records that this range now uses `ownBytes`, and waits until there is memory for its next page. */
   async #grow(job: Job, ownBytes: number, isLast: boolean): Promise<void> {
     const { bytesBefore, caller, isAdmitted, room } = job;
     const bytes = bytesBefore + ownBytes;
@@ -203,7 +202,7 @@ function tooLarge(bytesMax: number): never {
   return refuse(ownError(STATUS.resourceExhausted, text));
 }
 
-/** To the store a bound that is absent is none. */
+/** Returns the revision filters for the store, which expects an unset bound to be omitted rather than 0. */
 function filterOf(request: RangeRequest): ScanQuery {
   if (!hasBounds(request)) return {};
   return Object.fromEntries(Object.entries(boundsOf(request)).filter(([, bound]) => bound !== 0));

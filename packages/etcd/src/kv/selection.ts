@@ -7,7 +7,7 @@ export type Bounds = Pick<RangeSelection, `${"min" | "max"}${"Mod" | "Create"}Re
 
 export const SORT_TARGETS = ["key", "version", "create", "mod", "value"] as const;
 
-/** An int64 of a request as a number that the store and the log take. */
+/** Clamps an int64 from a request to the range that the store and the log accept. */
 export function clamped(value: number): number {
   return Math.min(Math.max(value, 0), Number.MAX_SAFE_INTEGER - 1);
 }
@@ -21,7 +21,7 @@ export function hasBounds(request: RangeRequest): boolean {
   );
 }
 
-/** An upper bound of 0 is none. One below 0 leaves no key, and so does a lower bound that no revision reaches. */
+/** Returns the revision filters. A maximum of 0 means no limit, and a negative maximum matches no key. */
 export function boundsOf(request: RangeRequest): Bounds {
   const leavesNone = request.max_mod_revision < 0 || request.max_create_revision < 0;
   return {
@@ -41,13 +41,13 @@ export function isWithin(entry: Entry, bounds: Bounds): boolean {
   );
 }
 
-/** Given a target but no order and no bound, etcd sorts only the first `limit + 1` keys of the range, not all. */
+/** With a sort target but no order and no filters, etcd sorts only the first `limit + 1` keys of the range. */
 export function sortsFirstKeysOnly(request: RangeRequest): boolean {
   const { limit, sort_order: order, sort_target: target } = request;
   return limit > 0 && order === SORT_ORDER.NONE && target !== SORT_TARGET.KEY && !hasBounds(request);
 }
 
-/** Orders entries by a target other than the key. Used in a stable sort, it leaves equal ones in the order of their keys. */
+/** Compares entries by a sort target other than the key. With a stable sort, ties stay in key order. */
 export function comparatorOf({ sort_order, sort_target }: RangeRequest): (a: Entry, b: Entry) => number {
   const sign = sort_order === SORT_ORDER.DESCEND ? -1 : 1;
   switch (sort_target) {

@@ -4,16 +4,16 @@ import { ownError } from "../api/errors.js";
 import type { Call } from "../grpc/call.js";
 import { STATUS } from "../grpc/status.js";
 
-/** A smaller answer is handed to the transport at once. */
+/** A response up to this size is passed to the transport all at once. */
 const AT_ONCE_BYTES = 4 * 1024 * 1024;
-/** JSON takes long to make, so a turn makes that of about so many bytes. */
+/** Converting to JSON is slow, so only about this many bytes are converted per event-loop turn. */
 const JSON_TURN_BYTES = 128 * 1024;
-/** How often a reader is looked at before it has taken nothing for too long. */
+/** The call fails after this many consecutive checks find that the client has read nothing. */
 const LOOKS = 4;
 
 /**
- * Sends one response and ends the call. A large one is handed over as the client reads it, since the node cuts a connection that has very
- * much unsent (C7). Takes the pieces out of the array.
+ * Sends one response and ends the call. A large response is sent only as fast as the client reads it, because the node
+ * drops a connection with too much unsent data (C7). This function may empty `pieces`.
  */
 export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Uint8Array[]): Promise<void> {
   const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
@@ -27,14 +27,14 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Ui
     if (!send(piece)) await drained(caller, call);
     turnBytes += piece.length;
     if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
-    // A socket that takes everything drains within the same turn.
+    // Yield explicitly, because a fast socket drains within the same event-loop turn.
     await nextTurn();
     turnBytes = 0;
   }
   call.end();
 }
 
-/** Fails once the client has read nothing for too long. Looks are counted, not time, since the node itself may have stood still. */
+/** Waits for a drain, and fails if the client stops reading. It counts checks, not time, since the node may stall. */
 async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
   const { clientSilenceMs } = caller.member.node.options;
   let looker: ReturnType<typeof setInterval> | undefined;

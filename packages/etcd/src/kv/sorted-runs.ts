@@ -1,13 +1,13 @@
 import { nextTurn } from "@raftkv/protocol/timers";
 
-/** Elements that are merged in one turn (C5). */
+/** The number of elements merged per event-loop turn (C5). */
 const MERGED_PER_TURN = 16_384;
 
-/** A stable merge sort, in turns, of what comes page by page. It keeps no more than the first `limit` elements of any run. */
+/** A stable merge sort of paged input that yields to the event loop. Each run keeps only its first `limit` elements. */
 export class SortedRuns<Element> {
   readonly #compare: (a: Element, b: Element) => number;
   readonly #limit: number;
-  /** In the order in which their elements came; each is longer than the next. */
+  /** The sorted runs in arrival order. Each is longer than the next. */
   readonly #runs: Element[][] = [];
 
   constructor(compare: (a: Element, b: Element) => number, limit: number) {
@@ -15,7 +15,6 @@ export class SortedRuns<Element> {
     this.#limit = limit;
   }
 
-  /** How many elements are kept. */
   get size(): number {
     return this.#runs.reduce((sum, run) => sum + run.length, 0);
   }

@@ -6,7 +6,7 @@ import type { ResponseOp, TxnRequest, TxnResponse } from "../wire/index.js";
 import { rangeOf, toKeyValue } from "./keys.js";
 import { comparatorOf, sortsFirstKeysOnly } from "./selection.js";
 
-/** All but the outermost header. Each operation has one with the revision that it saw: the new one from the first change on. */
+/** Builds a `TxnResponse` without the outer header. Operations report the new revision from the first write onward. */
 export function txnResponseOf(
   request: TxnRequest,
   result: ResultOf<"txn">,
@@ -54,7 +54,7 @@ function ofRange(
   return { kvs, more, count: found.count ?? kvs.length };
 }
 
-/** The revision at which the compares were judged. */
+/** Returns the revision at which the compares were evaluated. */
 export function revisionBefore(result: ResultOf<"txn">): number {
   return changes(result) ? result.revision - 1 : result.revision;
 }

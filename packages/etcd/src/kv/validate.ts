@@ -1,4 +1,4 @@
-/** The checks that etcd makes before it looks at any data, in its order. Each throws a `StatusError`. */
+/** The checks that etcd makes before it reads any data, in the same order. Each throws a `StatusError`. */
 import type { Limits } from "@raftkv/protocol";
 import {
   EMPTY_KEY,
@@ -14,7 +14,7 @@ import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
 import type { Keys } from "./keys.js";
 
-/** What etcd's default limit of operations allows. Transactions are encoded and evaluated by recursion. */
+/** Transactions are processed recursively, so nesting is capped at the depth that etcd's default limit allows. */
 const DEPTH_MAX = 128;
 
 export function checkRange({ key, sort_order: order, sort_target: target }: RangeRequest): void {
@@ -33,18 +33,18 @@ export function checkPut(
   if (key.length > limits.keyBytes || value.length > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
 }
 
-/** Of a delete, and of whatever stands in a transaction. */
+/** Checks the key and range end of a delete, a compare, or a range inside a transaction. */
 export function checkKeys({ key, range_end: end }: Keys, limits: Limits): void {
   if (key.length === 0) refuse(EMPTY_KEY);
   if (Math.max(key.length, end.length) > limits.keyBytes) refuse(REQUEST_TOO_LARGE);
 }
 
-/** @param operationsMax for the longest of its three lists. A nested transaction has what that leaves. */
+/** `operationsMax` limits the longest of the three lists. As in etcd, nested transactions get what remains of it. */
 export function checkTxn(request: TxnRequest, operationsMax: number, limits: Limits): void {
   if (countChecked(request, operationsMax, limits, 1) > limits.operationsInTxn) refuse(TOO_MANY_OPERATIONS);
 }
 
-/** Returns the number of all its compares and operations. */
+/** Validates a transaction, and returns its total number of compares and operations. */
 function countChecked(request: TxnRequest, operationsMax: number, limits: Limits, depth: number): number {
   const { compare, failure, success } = request;
   const longest = Math.max(compare.length, success.length, failure.length);

@@ -7,25 +7,26 @@ import type { Status } from "../grpc/status.js";
 import type { Id, LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../wire/index.js";
 import { leaseNumberOf } from "./lease-ids.js";
 
-/** A stream with so many unanswered requests is not read, so that no client holds up the leases of others (C7). */
+/** A stream is paused at this many unanswered requests, so that one client cannot delay others' renewals (C7). */
 const UNANSWERED_MAX = 256;
 
 interface Renewal {
   readonly stream: KeepAliveStream;
   readonly login: Login;
   readonly id: Id;
-  /** What waits for its answer. */
+  /** The callbacks to run once this renewal has been answered. */
   readonly behind: (() => void)[];
 }
 
 /**
- * Renews the leases of all streams of this member together. Each renewal is replicated (F5), so one batch is under way at a time, and
- * what comes meanwhile shares the next. That also keeps the answers of a stream in the order of its requests.
+ * Batches the lease renewals of all streams on this member. Renewals are replicated (F5), so only one batch is in
+ * flight at a time, and requests that arrive meanwhile join the next batch. This also keeps each stream's responses in
+ * request order.
  */
 export class KeepAlives {
   readonly #member: LocalMember;
   readonly #waiting: Renewal[] = [];
-  /** The latest renewal of each lease that has no answer yet. */
+  /** The latest unanswered renewal of each lease. */
   readonly #unanswered = new Map<Id, Renewal>();
   #isBusy = false;
 
@@ -48,7 +49,7 @@ export class KeepAlives {
     };
   }
 
-  /** etcd renews at once, so there a revoke never overtakes a renewal, whose client would take the lease for lost. */
+  /** Waits for the lease's pending renewal. As in etcd, a revoke must not overtake a renewal and make it fail. */
   async whenAnswered(id: Id): Promise<void> {
     const renewal = this.#unanswered.get(id);
     if (renewal !== undefined) await new Promise<void>((resolve) => renewal.behind.push(resolve));
@@ -60,7 +61,7 @@ export class KeepAlives {
     setImmediate(() => this.#send());
   }
 
-  /** Each user's renewals are an entry of their own, so that the log judges the login (A2). */
+  /** Writes one log entry per user, so that each entry is authorized against its own login (A2). */
   #send(): void {
     const taken = this.#waiting.splice(0, this.#member.node.limits.operationsInTxn);
     const byUser = new Map<Login["proof"], { readonly login: Login; readonly renewals: Renewal[] }>();
@@ -68,7 +69,7 @@ export class KeepAlives {
       const { login } = renewal;
       const own = byUser.get(login.proof) ?? { login, renewals: [] };
       byUser.set(login.proof, own);
-      // A client that has left may rely on the end of its lease.
+      // Skip the renewals of a disconnected client, which may be relying on its lease to expire.
       if (!renewal.stream.call.isOver) own.renewals.push(renewal);
     }
     let left = byUser.size;
@@ -97,7 +98,7 @@ export class KeepAlives {
       const header = member.header();
       finish(({ id, stream }) => {
         const lease = leaseNumberOf(id);
-        // The result leaves out the leases that the user may not renew (A4).
+        // The result omits the leases that the user may not renew (A4).
         const ttlMs = lease === 0 ? 0 : ttlsMs.get(lease);
         if (ttlMs === undefined) stream.deny();
         else stream.answer({ header, ID: id, TTL: Math.ceil(ttlMs / 1_000) });
@@ -145,14 +146,16 @@ class KeepAliveStream {
     this.#regulate();
   }
 
-  /** The stream fails when the other requests that were read have their answers, since clientv3 renews all its leases over one. */
+  /**
+   * Fails the stream, but only after its other requests are answered, since clientv3 uses one stream for all leases.
+   */
   deny(): void {
     this.#unanswered -= 1;
     this.#isDenied = true;
     this.#regulate();
   }
 
-  /** The client sends no more. */
+  /** Called when the client has sent its last request. */
   ended(): void {
     this.#hasEnded = true;
     this.#regulate();

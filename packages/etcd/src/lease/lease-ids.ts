@@ -6,9 +6,11 @@ import { STATUS } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/** Below this a lease's number in the store is its id. Larger and negative ids stand there as handles. */
+/**
+ * A lease ID below this is used directly as the store's lease number. Larger and negative IDs are mapped to handles.
+ */
 const PLAIN_IDS = 2 ** 51;
-/** The write is done, and the usual errors tell a client that nothing was. */
+/** The write has succeeded, so the usual errors, which imply that nothing was written, would be misleading. */
 const ID_NOT_KNOWN = ownError(
   STATUS.unknown,
   "the request was carried out, but its answer is lost: this member is behind, and lacks the id of a lease",
@@ -18,9 +20,9 @@ export function leaseNumberOf(id: Id): number {
   return typeof id === "number" && id >= 0 && id < PLAIN_IDS ? id : leaseOfId(BigInt(id));
 }
 
-/** Turns the store's lease numbers into the ids that clients chose. */
+/** Converts the store's lease numbers back to the IDs that clients chose. */
 export class LeaseIds {
-  /** A handle was met that this member does not know. */
+  /** True if a lookup met a handle that this member does not know. */
   hasMissed = false;
   readonly #member: LocalMember;
 
@@ -37,7 +39,9 @@ export class LeaseIds {
   }
 }
 
-/** Makes the response to a write. The leader's result may name a lease whose grant this member has yet to apply. */
+/**
+ * Builds the response to a write. If it refers to a lease grant not yet applied here, catches up and builds it again.
+ */
 export async function withLeaseIds<Response>(
   caller: Caller,
   respond: (ids: LeaseIds) => Response,

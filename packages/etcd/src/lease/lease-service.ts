@@ -39,7 +39,7 @@ export function leaseRoutes(member: LocalMember): Route[] {
         needs: "login",
         run: ({ machine }) => machine.leases(),
       });
-      // etcd lists them in the order in which they expire.
+      // etcd lists leases in order of expiry.
       leases.sort((a, b) => a.remainingMs - b.remainingMs);
       const ids = new LeaseIds(member);
       return { header: member.header(), leases: leases.map(({ lease }) => ({ ID: ids.of(lease) })) };
@@ -47,7 +47,7 @@ export function leaseRoutes(member: LocalMember): Route[] {
   ];
 }
 
-/** @param id 0 leaves the choice to the cluster. */
+/** Grants a lease. If `id` is 0, the cluster chooses the ID. */
 export async function grant(caller: Caller, id: Id, ttlSeconds: number): Promise<{ ID: Id; TTL: number }> {
   const { member } = caller;
   refuseUnderAlarm(member, true);
@@ -64,11 +64,11 @@ async function timeToLive(
 ): Promise<Init<LeaseTimeToLiveResponse>> {
   if (ID === 0) return { TTL: -1 };
   const lease = leaseNumberOf(ID);
-  // The leader alone knows the time that is left (F5). Its reply has room for few keys, so they are read here.
+  // Only the leader knows the remaining time (F5). Its reply holds few keys, so the keys are read locally.
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
-  // etcd rounds down a time in nanoseconds, so even a lease granted this millisecond has lost a second.
+  // etcd truncates a time in nanoseconds, so even a newly granted lease reports one second less than its TTL.
   const times = {
     TTL: Math.max(0, Math.ceil(remainingMs / 1_000) - 1),
     grantedTTL: Math.ceil(ttlMs / 1_000),
@@ -81,7 +81,7 @@ async function timeToLive(
     run: ({ store }) => store.keysOfLease(lease, { maxKeys: Infinity, maxBytes: Infinity }),
   });
   if (caller.member.node.auth.enabled) {
-    // The user must be allowed to read each of the keys, and which those are is known only now.
+    // The user needs read permission on each of the keys, which were not known until now.
     const then = keys.map((key) => ({ ...EVERYTHING, kind: "get", range: singleKey(key) }) as const);
     const needs = { kind: "txn", compares: [], then, else: [] } as const;
     await caller.read({ linearizable: false, isLarge: true, needs, run: () => null });

@@ -7,7 +7,7 @@ import type { AlarmMember, AlarmRequest } from "../wire/index.js";
 
 export type FoundAlarms = Pick<NodeStatus, "diskFull" | "hashAlarm">;
 
-/** As in etcd, NOSPACE stops what makes the store grow, and CORRUPT every request about keys. */
+/** As in etcd, NOSPACE rejects requests that grow the store, and CORRUPT rejects all key-value requests. */
 export function refuseUnderAlarm({ machine }: LocalMember, grows: boolean): void {
   const alarms = machine?.alarms;
   if (alarms === undefined || alarms.length === 0) return;
@@ -15,7 +15,7 @@ export function refuseUnderAlarm({ machine }: LocalMember, grows: boolean): void
   if (grows) refuse(NO_SPACE);
 }
 
-/** Those that clients raised, and those that this node has found itself, which last as long as their cause. */
+/** Returns the alarms raised by clients, plus those that this node detected, which clear when their cause does. */
 export function alarmsOf(member: LocalMember, { diskFull, hashAlarm }: FoundAlarms): AlarmMember[] {
   const raised = (member.machine?.alarms ?? []).map((one) => ({
     memberID: toId(one.member),
@@ -30,7 +30,7 @@ export function alarmsOf(member: LocalMember, { diskFull, hashAlarm }: FoundAlar
   return [...raised, ...found.filter(isNew).map((alarm) => ({ memberID: member.id, alarm }))];
 }
 
-/** Returns the alarms that were asked for, raised or disarmed. */
+/** Returns the alarms that were listed, raised or disarmed. */
 export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise<AlarmMember[]> {
   const { member } = caller;
   const { action, alarm: type, memberID } = request;
@@ -40,7 +40,7 @@ export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise
     const alarms = alarmsOf(member, await member.node.status(false));
     return alarms.filter(({ alarm }) => type === ALARM_TYPE.NONE || alarm === type);
   }
-  // A read that names no need is for root.
+  // A read without `needs` requires the root role, so this read serves as the permission check.
   if (member.node.auth.enabled) await caller.read({ linearizable: true, isLarge: false, run: () => null });
   const raise = action === ALARM_ACTION.ACTIVATE;
   if (!raise && action !== ALARM_ACTION.DEACTIVATE) return [];

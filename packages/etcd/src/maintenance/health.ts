@@ -8,7 +8,7 @@ import type { FoundAlarms } from "./alarms.js";
 
 const LOOK_MS = 1_000;
 
-/** gRPC's health service. As in etcd it tells that the server answers, not that the cluster does, and knows only the empty name. */
+/** The gRPC health service. As in etcd, it reports on this server, not the cluster, and knows only the service "". */
 export function healthRoutes(): Route[] {
   return [
     route(Health.Check, ({ service }, call) => {
@@ -21,7 +21,7 @@ export function healthRoutes(): Route[] {
   ];
 }
 
-/** Answers `/health` from what is known already, since that is not limited and must cost nothing. */
+/** Answers `/health` from cached state, because that endpoint is not rate-limited and must be cheap. */
 export class HealthProbe {
   readonly #member: LocalMember;
   #found: FoundAlarms = { diskFull: false, hashAlarm: null };
@@ -45,7 +45,7 @@ export class HealthProbe {
     return alarmsOf(this.#member, this.#found).some(({ alarm }) => alarm === ALARM_TYPE.CORRUPT);
   }
 
-  /** In etcd's words; null when the member is healthy. The query may have `exclude` and `serializable`. */
+  /** Returns etcd's reason text, or null if the member is healthy. Supports `exclude` and `serializable`. */
   whyUnhealthy(query: URLSearchParams): string | null {
     for (const { alarm } of alarmsOf(this.#member, this.#found)) {
       const name = alarm === ALARM_TYPE.NOSPACE ? "NOSPACE" : "CORRUPT";

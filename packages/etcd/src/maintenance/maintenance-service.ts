@@ -21,7 +21,7 @@ import { alarmsOf, serveAlarm } from "./alarms.js";
 import { sendSnapshot } from "./snapshot.js";
 import { VERSIONS } from "./versions.js";
 
-/** Monitors divide by the size, and etcd's is never 0. */
+/** Monitoring tools divide by the database size, and etcd never reports 0. */
 const SIZE_BYTES_MIN = 4_096;
 
 export function maintenanceRoutes(member: LocalMember): Route[] {
@@ -31,7 +31,7 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
       return { header: member.header(), alarms };
     }),
     answering(member, Maintenance.Status, () => status(member)),
-    // The store gives space back by itself.
+    // Defragment is a no-op, because the store reclaims space automatically.
     route(Maintenance.Defragment, (_request, call) => call.reply({})),
     answering(member, Maintenance.Hash, async (_request, caller) => {
       const { hash, header } = await hashOf(caller, 0);
@@ -45,7 +45,7 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
       await moveLeader(caller, targetID);
       return {};
     }),
-    // There is no earlier etcd to go back to.
+    // Downgrades are rejected, because there is no earlier etcd version to return to.
     route(Maintenance.Downgrade, ({ action, version }, call) => {
       if (action === DOWNGRADE_ACTION.CANCEL) call.reply({ header: member.header(), version: "3.6" });
       else call.fail(/^\d+\.\d+(?:\.\d+)?$/.test(version) ? BAD_DOWNGRADE_TARGET : BAD_DOWNGRADE_FORMAT);
@@ -55,7 +55,7 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
 
 async function status(member: LocalMember): Promise<Init<StatusResponse>> {
   const { node } = member;
-  // A snapshot may take the store's place meanwhile, and the status is wanted all the same.
+  // A snapshot may replace the store during this read, and the status must still be returned.
   const sizes = await node
     .data()
     ?.store.sizes()
@@ -85,13 +85,13 @@ async function status(member: LocalMember): Promise<Init<StatusResponse>> {
   };
 }
 
-/** In protobuf's text form, as etcd has it. */
+/** Formats an alarm in protobuf's text format, as etcd does. */
 function describe({ alarm, memberID }: AlarmMember): string {
   const name = alarm === ALARM_TYPE.NOSPACE ? "NOSPACE" : "CORRUPT";
   return `${memberID === 0 ? "" : `memberID:${memberID} `}alarm:${name} `;
 }
 
-/** 32 bits of the hash by which replicas are compared. @param revision 0 is the latest. */
+/** Returns 32 bits of the hash that is used to compare replicas. Revision 0 means the latest. */
 function hashOf(caller: Caller, revision: number): Promise<Init<HashKVResponse>> {
   return caller.read({
     linearizable: false,

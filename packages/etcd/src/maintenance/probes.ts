@@ -4,25 +4,25 @@ import { isLearnerToEtcd } from "../cluster/cluster-service.js";
 import type { ProbeAnswer } from "../grpc/server.js";
 import type { HealthProbe } from "./health.js";
 
-/** Kubernetes waits as long for a probe by default. */
+/** The read deadline, which equals the default probe timeout of Kubernetes. */
 const READ_MS = 1_000;
 const PATH = /^\/(livez|readyz)(?:\/(\w+))?$/;
 
-/** Says why it fails; null if it passes. */
+/** Returns the reason for a failure, or null if the check passes. */
 type Check = (query: URLSearchParams) => string | null | Promise<string | null>;
 
-/** `/livez` and `/readyz` with the checks, names and answers of etcd 3.6. */
+/** Serves `/livez` and `/readyz` with the same checks, names and responses as etcd 3.6. */
 export class Probes {
   readonly #member: LocalMember;
   readonly #checks: Readonly<Record<string, ReadonlyMap<string, Check>>>;
-  /** Probes have a share of the node to themselves, so that they wait behind no client. */
+  /** Probes use their own service connection, so that they never queue behind a client. */
   #link: ServiceConnection | null = null;
 
   constructor(member: LocalMember, health: HealthProbe) {
     const { node } = member;
     this.#member = member;
     this.#checks = {
-      // A restart helps no node that starts, heals or has an alarm, and one whose store has failed ends by itself.
+      // Always passes: a restart does not help with startup, repair or alarms, and a node with a failed store exits.
       livez: new Map([["serializable_read", () => null]]),
       readyz: new Map<string, Check>([
         [
@@ -48,7 +48,7 @@ export class Probes {
     };
   }
 
-  /** Null: no probe has this path. */
+  /** Returns null if the path is not a probe's. */
   answer(path: string, query: URLSearchParams): Promise<ProbeAnswer> | null {
     const [, probe = "", only] = PATH.exec(path) ?? [];
     const all = [...(this.#checks[probe] ?? [])];

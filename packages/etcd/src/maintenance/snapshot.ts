@@ -5,12 +5,12 @@ import type { Call } from "../grpc/call.js";
 import type { SnapshotResponse } from "../wire/index.js";
 import { VERSIONS } from "./versions.js";
 
-/** The end of the trailer. As in etcd, it is a message by itself. */
+/** The size of the digest that ends the trailer. As in etcd, the digest is sent as a separate message. */
 const DIGEST_BYTES = 32;
-/** Far below the 4 MiB that gRPC clients take by default. */
+/** Well below the 4 MiB message limit that gRPC clients have by default. */
 const BLOB_BYTES = 256 * 1024;
 
-/** Sends our snapshot file, with the trailer that etcdctl checks. */
+/** Streams a raftkv snapshot file, followed by the trailer that etcdctl verifies. */
 export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>): Promise<void> {
   const { member } = caller;
   const version = VERSIONS.storage;
@@ -19,7 +19,7 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
     trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
-      // The size is not known in advance. Clients take 0 for the end, so this is what remains at least.
+      // The total size is unknown and clients treat 0 as the end, so we report a lower bound.
       const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
       await caller.wait<void>((resolve) => {
         call.onDrain = resolve;

@@ -8,7 +8,7 @@ export const PERMISSION_LOST = ownError(
   "permission denied for a running watch: open the stream again",
 );
 
-/** Why a watch is canceled, as Go prints a gRPC error. etcd's clients compare the whole text. */
+/** Returns a watch's cancel reason, formatted as Go prints a gRPC error. etcd's clients compare the full text. */
 export function reasonOfDenial(code: string, { proof }: Identity): string {
   if (proof === "invalid token") return `rpc error: code = Unauthenticated desc = ${INVALID_TOKEN.message}`;
   if (code === "UNAUTHENTICATED") return `rpc error: code = InvalidArgument desc = ${USER_EMPTY.message}`;

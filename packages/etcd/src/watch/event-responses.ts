@@ -3,7 +3,7 @@ import { toKeyValue } from "../kv/keys.js";
 import type { LeaseIds } from "../lease/lease-ids.js";
 import { EVENT_TYPE, Event, encode } from "../wire/index.js";
 
-/** Encodes an event once for all watches that get it. Of a deleted key etcd tells only the name and the revision. */
+/** Encodes an event once for all its watches. As in etcd, a delete event carries only the key and the revision. */
 export function encodedEvent(event: WatchEvent, ids: LeaseIds): Uint8Array {
   if (event.encoded !== null) return event.encoded;
   const { change, previous } = event;
@@ -19,7 +19,7 @@ export function encodedEvent(event: WatchEvent, ids: LeaseIds): Uint8Array {
   return event.encoded;
 }
 
-/** Cuts events into runs of at most `bytesMax`; a larger event is a run by itself. */
+/** Splits events into fragments of at most `bytesMax`. A larger event gets a fragment of its own. */
 export function fragmentsOf(events: readonly Uint8Array[], bytesMax: number): Uint8Array[][] {
   const fragments: Uint8Array[][] = [];
   let bytes = Infinity;
@@ -29,7 +29,7 @@ export function fragmentsOf(events: readonly Uint8Array[], bytesMax: number): Ui
       bytes = 0;
     }
     fragments.at(-1)?.push(event);
-    // Each has a tag and a length in front.
+    // Allow for the tag and the length that precede each event.
     bytes += event.length + 5;
   }
   return fragments;

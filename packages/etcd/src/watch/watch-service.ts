@@ -4,17 +4,16 @@ import type { Route } from "../grpc/call.js";
 import { Watch } from "../wire/index.js";
 import { WatchStream } from "./watch-stream.js";
 
-/** The streams beyond so many watches wait for the next tick (C5). */
+/** After this many watches have been checked for progress, the remaining streams wait for the next tick (C5). */
 const MARKS_PER_TICK = 1_000;
-/** A response of history has about so many bytes at most. */
+/** The approximate limit on the historical events that all streams together buffer. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
-/** All watch streams of this member. */
 export class WatchService {
   readonly routes: readonly Route[];
-  /** When each stream that has a watch with `progress_notify` is due for its marks; the first is due first. */
+  /** The time of the next progress notification for each stream that uses `progress_notify`, earliest first. */
   readonly #due = new Map<WatchStream, number>();
-  /** Streams whose clients asked for progress and have no answer yet, or which hold history. */
+  /** The streams that have an unanswered progress request or buffered historical events. */
   readonly #asking = new Set<WatchStream>();
   readonly #intervalMs: number;
   #nowMs = 0;
@@ -37,7 +36,7 @@ export class WatchService {
     this.routes = [duplexRoute(Watch.Watch, (call) => new WatchStream(host, call))];
   }
 
-  /** More is applied, so a stream that was behind may have caught up. */
+  /** Called after entries are applied, since a lagging stream may now have caught up. */
   applied(): void {
     for (const stream of this.#asking) if (stream.answerProgress()) this.#asking.delete(stream);
   }

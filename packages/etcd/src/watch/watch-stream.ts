@@ -11,48 +11,50 @@ import { FILTER_TYPE } from "../wire/index.js";
 import type { Id, Init, WatchCreateRequest, WatchRequest, WatchResponse } from "../wire/index.js";
 import { encodedEvent, fragmentsOf } from "./event-responses.js";
 
-/** In a response it means all watches of the stream, or one that was not created. */
+/** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
-/** etcd gives a watch that keeps up one response a revision. More events at once show that it does not keep up. */
+/**
+ * Like etcd, we send one response per revision, unless a batch exceeds this many events and so the watch is lagging.
+ */
 const SPLIT_EVENTS_MAX = 64;
-/** History leaves in responses of about so many events; etcd's hold as many revisions. */
+/** Historical events are sent in batches of about this size. etcd's batches hold this many revisions. */
 const HISTORY_EVENTS = 1_000;
-/** Requests for progress that wait beyond these are dropped, as etcd drops all that it cannot answer at once. */
+/** Further pending progress requests are dropped. etcd drops every one that it cannot answer immediately. */
 const PROGRESS_REQUESTS_MAX = 64;
 
 export interface StreamHost {
   readonly member: LocalMember;
-  /** The events that the watches of all streams hold. Beyond `bytesMax` none waits for more of its history (C7). */
+  /** The size of the events buffered by all streams. Above `bytesMax`, history is sent without batching (C7). */
   readonly held: { bytes: number; readonly bytesMax: number };
-  /** The stream wants `notifyProgress` every so often. */
+  /** Registers the stream for periodic `notifyProgress` calls. */
   notifies(stream: WatchStream): void;
-  /** The stream wants `answerProgress` until that returns true. */
+  /** Registers the stream for `answerProgress` calls until that method returns true. */
   asks(stream: WatchStream): void;
   closed(stream: WatchStream): void;
 }
 
 interface OpenWatch {
   readonly id: Id;
-  /** What the node knows it by: an id may have 64 bits, and may be given again. */
+  /** The node's number for the watch. The client's ID cannot be used, since it has 64 bits and may be reused. */
   readonly number: number;
-  /** As the client asked; 0 for "from now on". */
+  /** The start revision that the client requested, or 0 to start from the current revision. */
   readonly startRevision: number;
-  /** Events up to this revision were history when it was created. */
+  /** The store's revision when the watch was created. Events up to this revision are historical. */
   readonly createdRevision: number;
   readonly wantsFragments: boolean;
   readonly wantsProgress: boolean;
-  /** It had an event since progress was last due. */
+  /** Whether the watch has had an event since the last progress interval. */
   hasSpoken: boolean;
-  /** Encoded events that are not sent yet, and the revision of the last one. */
+  /** The encoded events that have not been sent yet. `heldRevision` is the revision of the last one. */
   held: Uint8Array[];
   heldRevision: number;
   heldBytes: number;
-  /** That revision has more events to come, and a response holds whole revisions. */
+  /** Whether `heldRevision` has more events to come. A response must contain only whole revisions. */
   isMidRevision: boolean;
 }
 
-/** One call of `Watch`: its watches, and the order of all that they are told (F6). */
+/** One `Watch` call. It manages the stream's watches and the order of their responses (F6). */
 export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #host: StreamHost;
   readonly #call: Call<WatchResponse>;
@@ -60,19 +62,19 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #ids: LeaseIds;
   readonly #byId = new Map<Id, OpenWatch>();
   readonly #byNumber = new Map<number, OpenWatch>();
-  /** Watches whose start revision was not reached when it was last looked at. */
+  /** The watches whose start revision was still in the future when last checked. */
   readonly #early = new Set<OpenWatch>();
-  /** Watches whose held events are history, which leaves in large responses. */
+  /** The watches that are buffering historical events to send them in large batches. */
   readonly #catchingUp = new Set<OpenWatch>();
-  /** For each request for progress, the revision that its answer must have reached. */
+  /** For each pending progress request, the minimum revision that its response must report. */
   readonly #progressWanted: number[] = [];
   #nextId = 0;
   #nextNumber = 1;
   #isPaused = false;
   #isLookWanted = false;
-  /** A new watch waits for this member to catch up, and the requests behind it wait too. */
+  /** True while a new watch waits for this member to catch up. Later requests on the stream wait too. */
   #isWaiting = false;
-  /** It needed no login when it was opened, or had one. */
+  /** Whether the stream was opened with a valid token or while authentication was off. */
   readonly #wasAdmitted: boolean;
 
   constructor(host: StreamHost, call: Call<WatchResponse>) {
@@ -82,7 +84,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#watches = host.member.linkOf(call).watches(this);
     this.#wasAdmitted = !host.member.node.auth.enabled || host.member.identityOf(call).proof === "token";
     call.onCancel = () => this.#close();
-    // Only a request to create a watch can be large.
+    // Only a create request can be large enough to be rejected.
     call.onRefused = (status) =>
       this.#refuse(status === REQUEST_TOO_LARGE ? this.#keyTooLong : status.message);
     call.onDrain = () => {
@@ -105,7 +107,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     }
   }
 
-  /** The watches go on: a client of the gateway sends one request and then listens. */
+  /** The watches stay open, because a gateway client sends one request and then only listens. */
   onEnd(): void {
     this.#sendCaughtUp();
   }
@@ -126,7 +128,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       watch.heldRevision = revision;
     }
     watch.isMidRevision = moreOfRevision;
-    // Fragments wait too: clientv3 drops whatever comes for another watch between two of them.
+    // Wait even with fragmentation on: clientv3 drops any other watch's response that arrives between two fragments.
     if (moreOfRevision) return;
     if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
@@ -142,8 +144,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /**
-   * clientv3 shows a reason only in the answer to a watch's creation, and takes a later "canceled" for a quiet end. So the stream ends:
-   * the client opens it again and resumes its watches, and this one is refused then.
+   * Fails the whole stream, because clientv3 reports a cancel reason only when a watch is created and treats a later
+   * cancellation as a normal end. The client then reopens the stream, and this watch is rejected with its reason.
    */
   denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
     const watch = this.#byNumber.get(number);
@@ -155,8 +157,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /**
-   * Answers requests for progress, once every watch of the stream has been sent all events up to the revision of the answer: caches
-   * serve reads by it. Returns whether none is left, and no history waits to be sent.
+   * Answers progress requests once every watch has been sent all events up to the reported revision, since caches rely
+   * on that to serve reads. Returns true if no requests and no historical events are pending.
    */
   answerProgress(): boolean {
     this.#sendCaughtUp();
@@ -167,14 +169,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (revision === null) return wanted.length === 0;
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
-      // A client resumes all watches behind this revision, which must not take one back before its start.
+      // A client resumes all its watches after this revision, which must not move any watch before its start.
       if (!this.#hasWatchFromBeyond(revision))
         this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
     }
     return wanted.length === 0;
   }
 
-  /** Tells the watches that asked for it, and had no event since the last time, how far they are. Returns how many it looked at. */
+  /** Sends progress notifications to the idle watches that requested them. Returns the number of watches checked. */
   notifyProgress(): number {
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
@@ -248,14 +250,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return `raftkv: a key has at most ${this.#host.member.node.limits.keyBytes} bytes`;
   }
 
-  /** A restarted member stands at its checkpoint, and would tell writes that it has answered as new events (C10). */
+  /** Waits for log replay, or a restarted member would report already acknowledged writes as new events (C10). */
   #createAfterReplay(request: WatchCreateRequest): void {
     const replay = this.#watches.replay();
     if (replay === null) this.#create(request);
     else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#breakOff(late)));
   }
 
-  /** The leader may have acknowledged a permission that this member has yet to apply. */
+  /** Retries after catching up, since the leader may have granted a permission that is not yet applied here. */
   #createLater(request: WatchCreateRequest): void {
     this.#waitFor(this.#host.member.node.auth.catchUp(), (behind) => this.#create(request, true, behind));
   }
@@ -272,13 +274,15 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
-  /** Clients give a canceled watch up, but open a broken stream again at another member, unless they are told "no leader". */
+  /** Fails the stream. Clients abandon a canceled watch, but reopen a failed stream unless the error is "no leader". */
   #breakOff(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();
   }
 
-  /** A stream keeps the token that it was opened with. Clients open a broken one again with a new token, and resume its watches. */
+  /**
+   * Fails the stream if its token is no longer valid. The client reopens it with a new token and resumes its watches.
+   */
   #endsForLogin(code: string): boolean {
     if (code !== "UNAUTHENTICATED" || !this.#wasAdmitted) return false;
     this.#call.fail(LOG_IN_AGAIN);
@@ -298,7 +302,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return this.#nextId++;
   }
 
-  /** As in etcd, the cancellation of a watch that is not there has no answer. */
+  /** As in etcd, canceling an unknown watch gets no response. */
   #cancel(id: Id): void {
     const watch = this.#byId.get(id);
     if (watch === undefined) return;
@@ -315,7 +319,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return false;
   }
 
-  /** History leaves when the node has noted how far the watch has come, since its header tells that. */
+  /** Defers sending history until the node has recorded the watch's position, which the response header reports. */
   #sendAtEndOfTurn(watch: OpenWatch): void {
     this.#catchingUp.add(watch);
     if (this.#isLookWanted) return;
@@ -336,7 +340,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       if (hasRoom && seen < watch.createdRevision) continue;
       this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
-      // etcd names its latest revision here. Some clients resume behind it, so it is never one whose events are still to come.
+      // etcd reports its latest revision here. Some clients resume after it, so we never report one with unsent events.
       this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
     }
   }
@@ -356,7 +360,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       this.#call.send({ header, watch_id: id, events, fragment: at < fragments.length - 1 });
   }
 
-  /** A client that asks without reading is not listened to (C7). */
+  /** Sends a response, and stops reading requests while the client is not reading responses (C7). */
   #answer(response: Init<WatchResponse>): void {
     if (this.#call.send(response) || this.#isPaused) return;
     this.#isPaused = true;

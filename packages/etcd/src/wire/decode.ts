@@ -6,13 +6,10 @@ import { WIRE } from "./wire-types.js";
 type Fields = Record<string, unknown>;
 
 const WORD = 2 ** 32;
-/** A 64-bit integer whose upper word is below this is a safe one. */
+/** A 64-bit integer is a safe JavaScript integer if its upper 32 bits are below this value. */
 const SAFE_HIGH = 2 ** 21;
 
-/**
- * Reads a message. Unknown fields are skipped. Fields of bytes are views of `bytes`: who keeps one for long copies it.
- * @throws {WireError}
- */
+/** Skips unknown fields. Byte fields are views of `bytes`, so copy any that you keep for long. @throws {WireError} */
 export function decode<Message>(
   type: MessageType<Message>,
   bytes: Buffer,
@@ -34,7 +31,7 @@ class Reader {
     this.#limits = limits;
   }
 
-  /** A message that comes twice is merged into the `earlier` one. */
+  /** If a message field occurs twice, protobuf requires merging the second occurrence into `earlier`. */
   message(type: MessageType<unknown>, end: number, earlier: Fields | null, depth: number): Fields {
     this.#checkDepth(depth);
     const message = earlier ?? { ...(type.empty as Fields) };
@@ -100,7 +97,7 @@ class Reader {
     return toId((BigInt(kind === "signedId" ? high | 0 : high) << 32n) | BigInt(low));
   }
 
-  /** Returns the lower 32 bits. */
+  /** Reads a varint. Returns the lower 32 bits and stores the upper 32 in `#high`. */
   #varint(end: number): number {
     let low = 0;
     let high = 0;

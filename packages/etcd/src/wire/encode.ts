@@ -4,17 +4,17 @@ import { WIRE } from "./wire-types.js";
 type Fields = Readonly<Record<string, unknown>>;
 
 const SLAB_BYTES = 256 * 1024;
-/** A tag and a varint fit in this. */
+/** An upper bound on the size of a tag plus a varint. */
 const FIELD_BYTES_MAX = 16;
 const WORDS = new DataView(new ArrayBuffer(8));
 
-/** Writes from the end to the beginning, so the length of a nested message is known when its turn comes, without a pass to measure it. */
+/** Writes back to front, so that a nested message's length is known without a separate pass to measure it. */
 class Writer {
   readonly #slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
   #bytes = this.#slab;
   #at = SLAB_BYTES;
 
-  /** The next message overwrites the result. */
+  /** The returned buffer is valid only until the next call. */
   write(type: MessageType<unknown>, message: unknown, headBytes: number): Buffer {
     this.#bytes = this.#slab;
     this.#at = SLAB_BYTES;
@@ -95,7 +95,7 @@ class Writer {
   }
 }
 
-/** Such a field is left out, unless it is of a `oneof`. */
+/** Returns whether the value is the field's default, which is not encoded unless the field is part of a `oneof`. */
 export function isDefault({ kind }: Field, value: unknown): boolean {
   if (kind === "bytes") return (value as Uint8Array).length === 0;
   return value === 0 || value === false || value === "" || value === 0n;
@@ -103,7 +103,7 @@ export function isDefault({ kind }: Field, value: unknown): boolean {
 
 const writer = new Writer();
 
-/** The bytes of a message, in a buffer of the caller's own. */
+/** Encodes a message into a new buffer. */
 export function encode<Message>(
   type: MessageType<Message>,
   message: NoInfer<Init<Message>> | Encoded,
@@ -111,7 +111,7 @@ export function encode<Message>(
   return Buffer.from(writer.write(type, message, 0));
 }
 
-/** The bytes of a message behind `headBytes` that the caller fills. They hold only until the next message is encoded. */
+/** Encodes a message after `headBytes` bytes left for the caller to fill. The next encode overwrites the result. */
 export function encodeBorrowed(type: MessageType<unknown>, message: unknown, headBytes: number): Buffer {
   return writer.write(type, message, headBytes);
 }

@@ -1,15 +1,16 @@
 import { WIRE } from "./wire-types.js";
 
-/** Where a field lies among encoded bytes. */
 export interface FieldPlace {
   readonly number: number;
-  /** Behind its tag, and behind its length if it has one. */
+  /** The offset of the value, after the tag and any length prefix. */
   readonly valueAt: number;
-  /** It may lie beyond the bytes, when these are one piece of a message. */
+  /** The offset after the value. It can exceed the buffer's length if the buffer is only a piece of the message. */
   readonly end: number;
 }
 
-/** Finds the field that begins at `from`. The bytes are this server's own, so they hold only varints and delimited fields. */
+/**
+ * Locates the field that starts at `from`. It handles only varint and delimited fields, which are all that we encode.
+ */
 export function fieldAt(bytes: Uint8Array, from: number): FieldPlace {
   let at = from;
   const varint = (): number => {

@@ -1,13 +1,12 @@
 import type { MessageType } from "./schema.js";
 
-/** One request and one response; one request and many responses; many of both. */
 export type MethodKind = "unary" | "serverStream" | "duplex";
 
 export interface Method<Request = unknown, Response = unknown, Kind extends MethodKind = MethodKind> {
   readonly kind: Kind;
-  /** As gRPC has it: `/etcdserverpb.KV/Put`. */
+  /** The gRPC path, such as `/etcdserverpb.KV/Put`. */
   readonly path: string;
-  /** Below the gateway's `/v3/`. */
+  /** The gateway paths, relative to `/v3/`. */
   readonly jsonPaths: readonly string[];
   readonly request: MessageType<Request>;
   readonly response: MessageType<Response>;
@@ -25,7 +24,7 @@ export const unary = methodOf("unary");
 export const serverStream = methodOf("serverStream");
 export const duplex = methodOf("duplex");
 
-/** Gives the methods their paths. */
+/** Defines a service by assigning each method its gRPC path. */
 export function service<Methods extends Record<string, Method>>(name: string, methods: Methods): Methods {
   const entries = Object.entries(methods).map(([key, method]) => [
     key,

@@ -1,12 +1,9 @@
-/**
- * Describes protobuf messages (proto3) as tables, of which the compiler derives their types. Fields have the names that they have
- * in etcd's documentation and in its JSON.
- */
+/** Describes proto3 messages as tables from which TypeScript infers their types. The field names are etcd's. */
 
-/** An exact 64-bit integer. Decoding gives a number if it is a safe integer and else a bigint, so `===` and `Map` work on it. */
+/** An exact 64-bit integer. It is decoded as a number if safe and as a bigint otherwise, so `===` and `Map` work. */
 export type Id = number | bigint;
 
-/** A message that `encode` has made. It may stand wherever a message of its type may. */
+/** A message already encoded by `encode`. It can be used wherever a message of its type is expected. */
 export type Encoded = Uint8Array;
 
 export type Kind =
@@ -26,13 +23,13 @@ export interface FieldSpec<Value = unknown> {
   readonly number: number;
   readonly kind: Kind;
   readonly isList: boolean;
-  /** A message has at most one `oneof`. Its members are null unless they are set, and are written also when they are zero. */
+  /** A message has at most one `oneof`. Its members are null unless set, and are encoded even when they are zero. */
   readonly isOneOf: boolean;
-  /** Of an enum: its names, by their numbers. */
+  /** For an enum field, the value names indexed by number. */
   readonly names: readonly string[];
-  /** Of a message. It is a function because transactions hold transactions. */
+  /** For a message field, its type. This is a function because transactions are recursive. */
   readonly type: (() => MessageType<unknown>) | null;
-  /** Only the compiler reads this. */
+  /** Exists only for type inference. */
   readonly value?: Value;
 }
 
@@ -41,17 +38,17 @@ export interface Field extends FieldSpec {
 }
 
 export interface MessageType<Message> {
-  /** Ascending by number. */
+  /** The fields in ascending order of field number. */
   readonly fields: readonly Field[];
   readonly byNumber: readonly (Field | undefined)[];
-  /** Every field at its default. All lists are one frozen array. */
+  /** A message with every field at its default. All its lists share one frozen array. */
   readonly empty: Message;
 }
 
-/** A decoded message has every field: zero, empty, or null for a message and for a member of a `oneof`. */
+/** The type of a decoded message. An absent field is zero or empty, or null if it is a message or a `oneof` member. */
 export type Of<Type> = Type extends MessageType<infer Message> ? Message : never;
 
-/** A message to be sent: any field may be left out. */
+/** The type of a message to be encoded, in which every field is optional. */
 export type Init<Message> = { readonly [Name in keyof Message]?: InitValue<Message[Name]> | undefined };
 
 type InitValue<Value> = Value extends Uint8Array
@@ -76,17 +73,17 @@ function scalar<Value>(kind: Kind): (number: number) => FieldSpec<Value> {
 
 export const bool = scalar<boolean>("bool");
 export const uint32 = scalar<number>("uint32");
-/** A revision, a count or a time. Beyond 2^53 it is rounded, which keeps its order against all that a store can hold. */
+/** A revision, a count or a time. Values beyond 2^53 are rounded, but still compare correctly with stored values. */
 export const int64 = scalar<number>("int64");
 export const uint64 = scalar<number>("uint64");
 export const signedId = scalar<Id>("signedId");
 export const unsignedId = scalar<Id>("unsignedId");
 export const string = scalar<string>("string");
-/** A string whose every byte counts. Go sends any bytes as a string, so one that is no UTF-8 is decoded as bytes. */
+/** A string whose exact bytes matter. Go strings can hold any bytes, so invalid UTF-8 is decoded as a `Buffer`. */
 export const secret = scalar<string | Buffer>("secret");
 export const bytes = scalar<Buffer>("bytes");
 
-/** A peer may send a number that has no name. `values` must count from 0 without gaps. */
+/** `values` must be numbered from 0 without gaps. A peer may still send a number that has no name. */
 export function enumOf(number: number, values: Readonly<Record<string, number>>): FieldSpec<number> {
   return { ...scalar<number>("enum")(number), names: Object.keys(values) };
 }
@@ -127,24 +124,24 @@ function defaultOf({ kind, isList, isOneOf }: Field): unknown {
   return kind === "bytes" ? NO_BYTES : 0;
 }
 
-/** The form in which decoding gives an id. */
+/** Normalizes an ID to the form that decoding returns. */
 export function toId(value: bigint): Id {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;
 }
 
-/** Bytes or JSON that are no message of the type, or one past the limits. */
+/** The input (protobuf or JSON) is not a valid message of the expected type, or exceeds the decoding limits. */
 export class WireError extends Error {
   override readonly name = "WireError";
 }
 
-/** What one message may make a decoder do. */
+/** Bounds the work of decoding one message. */
 export interface DecodeLimits {
-  /** Messages within each other. */
+  /** The maximum nesting depth of messages. */
   readonly depth: number;
-  /** Messages and elements of lists in all: two bytes on the wire become an object. */
+  /** The maximum total of nested messages and list elements. Each can take just two bytes on the wire. */
   readonly parts: number;
 }
 
-/** For messages of a server that we chose to ask. */
+/** The limits for responses from a trusted server. */
 export const TRUSTING: DecodeLimits = { depth: 1_000, parts: Infinity };
