@@ -15,13 +15,13 @@ export interface ApplyHost {
   readonly server: SimServer;
   readonly observer: Observer;
   readonly requests: Requests;
-  /** Whether this life of the server still is. */
+  /** Returns false once this process has crashed. */
   readonly isAlive: () => boolean;
-  /** The machine has moved on. */
+  /** Called after the state machine has advanced. */
   readonly applied: () => void;
 }
 
-/** What the state machine of one life of a server has still to do, in order: entries, and snapshots that take its place. */
+/** The pending work of one process's state machine, in order: entries to apply and snapshots to install. */
 export class ApplyQueue {
   readonly #context: Context;
   readonly #random: Random;
@@ -30,7 +30,7 @@ export class ApplyQueue {
   #isRunning = false;
   #wasRestored = false;
   #persisted = 0;
-  /** The last entry that the core handed out. */
+  /** The index of the last entry that the core handed out. */
   #lastIndex = 0;
 
   constructor(context: Context, random: Random, host: ApplyHost) {
@@ -49,7 +49,7 @@ export class ApplyQueue {
     return this.#work.some(({ kind }) => kind === "install");
   }
 
-  /** A snapshot has replaced the damaged store: what was handed out behind it is applied from the log (R26). */
+  /** After a snapshot has replaced a damaged store, queues the entries after the snapshot again (R26). */
   restored(index: number): void {
     this.#wasRestored = true;
     if (index < this.#lastIndex) this.apply(this.#host.server.memory.slice(index + 1, this.#lastIndex + 1));
@@ -68,7 +68,7 @@ export class ApplyQueue {
   #next(): void {
     const [work] = this.#work;
     if (this.#isRunning || work === undefined) return;
-    // The store goes live with a snapshot only once the log that begins behind it is on disk (S10).
+    // A snapshot is installed only after the log's new base is on disk (S10).
     if (work.kind === "install" && work.afterWrite > this.#persisted) return;
     this.#isRunning = true;
     this.#context.after(this.#random.magnitude(0.5, 2) * this.#context.parameters.applyMicros, () => {
@@ -87,7 +87,7 @@ export class ApplyQueue {
     const { machine } = server;
     if (server.store.isDamaged) return;
     for (const entry of entries) {
-      // A restored store may be ahead of what was queued for the damaged one, or wait for what lies before that.
+      // After a restore, entries that were queued for the damaged store may be out of sequence.
       if (this.#wasRestored && entry.index !== machine.appliedIndex + 1) continue;
       if (server.isWitness) {
         machine.appliedIndex = entry.index;

@@ -25,7 +25,7 @@ export const OPTIONS = {
 
 export interface Options {
   readonly seeds: { readonly from: number; readonly to: number };
-  /** One seed was asked for by name. */
+  /** Whether `--seed` selected a single seed. */
   readonly isSingle: boolean;
   readonly overrides: Overrides;
   readonly jobs: number;
@@ -65,7 +65,7 @@ export function optionsOf(values: Values<typeof OPTIONS>): Options {
 export const parseOptions = (args: readonly string[]): Options =>
   optionsOf(readOptions(OPTIONS, args).values);
 
-/** The line that runs this again. */
+/** Returns the command that replays this run. */
 export function replayLine(seed: number, overrides: Overrides): string {
   const parts = [`npm run sim -- --seed ${seed}`];
   if (overrides.log === "real") parts.push("--log real");

@@ -7,20 +7,20 @@ import { SimulationFailure } from "./failure.js";
 import type { CorePacket } from "./packet.js";
 import type { Requests } from "./requests.js";
 
-/** An entry that is not in a log yet, so that what it follows is not settled. */
+/** An entry that is not in a log yet, and therefore has no chain hash. */
 type Body = Omit<SimEntry, "prevChain" | "chain">;
 
 const NOOP_BYTES = 32;
 
-/** Finds the bodies that the core names by index and term: of what was proposed or received in the running turn. */
+/** Stores the entries proposed or received in the current turn. The core refers to them only by index and term. */
 export class Bodies {
   readonly #id: ServerId;
   readonly #module: CoreModule;
-  /** By index and term. Received entries are complete, proposed ones become so when they are placed. */
+  /** The entries by index and term. A proposed entry gets its chain hash only in `place`. */
   readonly #staged = new Map<number, Body | SimEntry>();
   readonly #baseChains = new Map<number, number>();
 
-  /** The hash under a base whose data arrived. */
+  /** Returns the chain hash of a received snapshot. */
   readonly #keptChain: (index: number) => number | null;
 
   constructor(id: ServerId, module: CoreModule, keptChain: (index: number) => number | null) {
@@ -41,7 +41,7 @@ export class Bodies {
     if (message.kind === "installSnapshot") this.#baseChains.set(message.base.index, baseChain);
   }
 
-  /** The chain of a base that is announced. By the time it is announced again the log may begin behind it. */
+  /** Returns an announced base's chain hash. It is cached, as the log may be compacted before a retransmission. */
   announced(index: number, memory: EntryLog): number {
     const chain = memory.chainAt(index) ?? this.#baseChains.get(index) ?? -1;
     this.#baseChains.set(index, chain);
@@ -61,7 +61,7 @@ export class Bodies {
     }
   }
 
-  /** Puts what the core wants written into memory; returns it with the bodies, as the log wants it. */
+  /** Applies the core's write to the in-memory log, and returns the write with its entry bodies attached. */
   place(write: StorageWrite, memory: EntryLog): LogWrite {
     const { base, hardState, thenSend, writeSeq } = write;
     let installed: LogWrite["base"] = null;

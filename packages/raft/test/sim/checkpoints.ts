@@ -6,13 +6,13 @@ import { Machine } from "./machine.js";
 import type { Random } from "./random.js";
 import type { SimServer } from "./server.js";
 
-/** The checkpoints of one life of a server, and the compaction of its log behind them (S2, S4, W5). */
+/** Takes one process's checkpoints, and compacts its log after each one (S2, S4, W5). */
 export class Checkpoints {
   readonly #context: Context;
   readonly #observer: Observer;
   readonly #random: Random;
   readonly #server: SimServer;
-  /** How far compaction was asked for. */
+  /** The highest index for which compaction was requested. */
   #compactingTo = 0;
 
   constructor(context: Context, observer: Observer, random: Random, server: SimServer) {
@@ -22,7 +22,7 @@ export class Checkpoints {
     this.#server = server;
   }
 
-  /** Goes on for as long as this life does. */
+  /** Takes checkpoints at random intervals until the process crashes. */
   run(isAlive: () => boolean): void {
     this.#context.after(this.#random.wait(this.#context.parameters.checkpointMicros), () => {
       if (!isAlive()) return;
@@ -31,7 +31,7 @@ export class Checkpoints {
     });
   }
 
-  /** Writes the new base; what it covers goes once that is on disk (W5). */
+  /** Writes the new base. The entries that it covers are dropped once it is on disk (W5). */
   compact(index: number): void {
     const { log, memory } = this.#server;
     if (index <= memory.baseIndex || index <= this.#compactingTo) return;
@@ -54,11 +54,11 @@ export class Checkpoints {
     if (base === null) return;
     store.checkpoint = { ...base, machine: new Machine(machine) };
     const { compactionTailEntries } = this.#context.parameters;
-    // Some of what the checkpoint covers stays in the log, for followers that are only a little behind.
+    // Keep a tail of checkpointed entries for followers that are only slightly behind.
     if (compactionTailEntries !== null) this.compact(store.checkpoint.base.index - compactionTailEntries);
   }
 
-  /** What stands at `index`; null unless it is in this server's own durable log, however far the others have it (S2). */
+  /** Returns the base at `index`, or null unless that entry is in this server's own durable log (S2). */
   #durableAt(index: number): SimBase | null {
     const { core, durable, memory } = this.#server;
     const base: LogBase | null = core?.baseAt(index as LogIndex) ?? null;

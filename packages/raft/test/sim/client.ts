@@ -5,9 +5,9 @@ import type { Action, Command } from "./entry.js";
 import type { Random } from "./random.js";
 import type { Answer, Request } from "./requests.js";
 
-/** How a client reaches the servers. */
+/** The cluster's services for a client. */
 export interface Reach {
-  /** Hands the request to a server that runs; to nobody when there is none. */
+  /** Delivers the request to a server. The request is lost if that server is down. */
   readonly ask: (server: number, request: Request) => void;
   readonly serverNumbers: () => readonly number[];
   readonly numberOf: (id: ServerId) => number;
@@ -16,20 +16,20 @@ export interface Reach {
   readonly nextValue: () => number;
 }
 
-/** What an operation comes to: an answer, certainly nothing, or nobody knows (C1). */
+/** Receives an operation's answer. Without one, `mayHaveHappened` says whether the outcome is unknown (C1). */
 type Ended = (answer: Answer | null, mayHaveHappened: boolean) => void;
 
 interface Attempts {
   readonly make: (answer: (answer: Answer) => void) => Request;
   readonly ended: Ended;
   readonly deadline: number;
-  /** An attempt that was not answered may be made again: a read, or a write within a session. */
+  /** Whether an unanswered attempt may be retried, which is true for reads and for writes in a session. */
   readonly isRepeatable: boolean;
-  /** Some attempt may have had an effect that nobody was told of. */
+  /** Whether an unanswered attempt may have had an effect. */
   mayHaveHappened: boolean;
 }
 
-/** One client: one operation at a time, retried over servers as the rules allow, everything written down. */
+/** A client that runs one operation at a time, retries it across servers, and records it in the history. */
 export class SimClient {
   readonly #process: number;
   readonly #context: Context;
@@ -41,10 +41,10 @@ export class SimClient {
   #session = 0;
   #sequence = 0;
   #server: number;
-  /** The last value that it saw for a key: what a compare-and-set expects. */
+  /** The last value seen for each key, which the next compare-and-set expects. */
   readonly #seen = new Map<string, number | null>();
 
-  /** `isPatient`: retries everything until it is answered. */
+  /** @param isPatient makes the client retry every operation until it is answered. */
   constructor(
     process: number,
     context: Context,
@@ -62,7 +62,7 @@ export class SimClient {
     this.#server = this.#random.pick(reach.serverNumbers());
   }
 
-  /** Goes on until the end of the run. */
+  /** Issues operations until the end of the run. */
   run(): void {
     this.#context.after(this.#random.wait(this.#context.parameters.clientWaitMicros), () => {
       if (this.#context.quiet) return;
@@ -129,7 +129,7 @@ export class SimClient {
           if (answer.result.swapped) this.#seen.set(key, value);
         } else if (mayHaveHappened) {
           this.#history.unknown(operation);
-          // The session's next number would settle this one's fate only by luck: a new session begins.
+          // Start a new session, because the old one still has a write with an unknown outcome.
           this.#session = 0;
         } else this.#history.fail(operation);
         done(answer?.kind === "written");

@@ -87,17 +87,17 @@ export class Cluster {
     return this.servers.get(nameServer(number)) ?? null;
   }
 
-  /** All but those that are gone for good. */
+  /** Returns all servers that have not been retired. */
   present(): SimServer[] {
     return [...this.servers.values()].filter(({ life }) => life !== "gone");
   }
 
-  /** The configurations that are in force somewhere, or may come into force again. */
+  /** Returns the configurations that are in force on some server, or that a truncation could bring back. */
   configurations(): Configuration[] {
     const found: Configuration[] = [];
     for (const { durable, memory } of this.present()) {
       for (const log of [durable.entries, memory]) {
-        // What lies before a committed configuration never comes back (R21).
+        // Configurations before a committed one can never come back (R21).
         let last: Configuration | null = null;
         for (const { configuration, index } of log.configurationsAt()) {
           if (index <= this.oracle.committedIndex && this.oracle.isCommitted(log, index))
@@ -110,7 +110,7 @@ export class Cluster {
     return found.filter(({ voters }) => voters.length > 0);
   }
 
-  /** Everyone that any log knows as a member. */
+  /** Returns every server that any log lists as a member. */
   membersAnywhere(): Set<ServerId> {
     const members = new Set<ServerId>();
     for (const { voters, outgoing, learners } of this.configurations()) {
@@ -119,7 +119,7 @@ export class Cluster {
     return members;
   }
 
-  /** Who leads, as far as any server says; the latest term wins. */
+  /** Returns the server that considers itself leader in the highest term, or null. */
   leader(): SimServer | null {
     let leader: SimServer | null = null;
     for (const server of this.servers.values()) {
@@ -129,7 +129,7 @@ export class Cluster {
     return leader;
   }
 
-  /** Ends a process. Its peers may hear that the connection dropped. */
+  /** Crashes a process. Its peers may be notified that the connection dropped. */
   crash(server: SimServer, kind: "kill" | "powerLoss"): void {
     if (server.life === "down" || server.life === "gone") return;
     this.context.count("crashes");
@@ -150,7 +150,7 @@ export class Cluster {
     }
   }
 
-  /** Once all harm has ended, whoever is down stays down; but who dies only then of earlier harm comes back. */
+  /** Schedules a restart. In the liveness phase it is skipped, unless `evenHealed` is set for a late crash. */
   #restartLater(server: SimServer, { evenHealed }: { readonly evenHealed: boolean }): void {
     const { context } = this;
     const { bootEpoch } = server;
@@ -169,7 +169,7 @@ export class Cluster {
   }
 }
 
-/** The kind of log that the run goes over. */
+/** Returns the factory for this run's logs, which are either models or real logs. */
 function logsOf(context: Context, { wal }: CoreModule): Surroundings["createLog"] {
   const { disk } = context.parameters;
   if (disk === null) return (name, start, observe) => new ModelLog(context, name, start, observe);
@@ -178,7 +178,7 @@ function logsOf(context: Context, { wal }: CoreModule): Surroundings["createLog"
   return (name, start, observe) => new RealLog(logs, name, start, observe);
 }
 
-/** Where the logs of the first servers begin: at 1, or behind what was restored from a backup (R23). */
+/** Returns the founding servers' log base, which is index 0 or the index of a restored backup (R23). */
 function founding(parameters: Parameters): SimBase {
   const { lease, restoredIndex, servers, witnesses } = parameters;
   const voters = Array.from({ length: servers }, (_, at) => nameServer(at + 1));

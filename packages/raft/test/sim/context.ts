@@ -7,7 +7,7 @@ import { Random } from "./random.js";
 import { Scheduler } from "./scheduler.js";
 import { Trace } from "./trace.js";
 
-/** What is counted besides faults. */
+/** The events that are counted in addition to faults. */
 export type Tally =
   | "steps"
   | "elections"
@@ -27,17 +27,17 @@ export type Tally =
 
 export type Counted = Fault | Tally | DiskFault | DiskTally;
 
-/** What every part of one run shares: virtual time, random streams, counters, the trace. */
+/** The state shared by all parts of a run: virtual time, random streams, counters and the trace. */
 export class Context {
   readonly parameters: Parameters;
   readonly trace = new Trace();
   readonly marks = new Marks();
   readonly counts = new Map<Counted, number>();
-  /** From the liveness phase on no new faults come. */
+  /** True from the start of the liveness phase, after which no new faults are injected. */
   healed = false;
-  /** No client begins anything new. */
+  /** When true, clients start no new operations. */
   quiet = false;
-  /** Promises may be waiting to go on: `settle` before time does. */
+  /** Whether promise callbacks may be pending. If so, `settle` must run before virtual time advances. */
   isUnsettled = false;
   #broken: { readonly error: unknown } | null = null;
   readonly #scheduler = new Scheduler();
@@ -64,8 +64,8 @@ export class Context {
   }
 
   /**
-   * Lets everything run that waits for nothing but its turn. The real log is made of promises; none of them waits for
-   * anything outside of this run, so what they do is the same each time.
+   * Runs all pending promise callbacks. The real log uses promises, but none of them depends on anything outside the
+   * simulation, so the run stays deterministic.
    */
   async settle(): Promise<void> {
     this.isUnsettled = false;
@@ -73,7 +73,7 @@ export class Context {
     if (this.#broken !== null) throw this.#broken.error;
   }
 
-  /** Something was found wrong where nobody could catch it: the run ends with it when it settles. */
+  /** Records an error from a context that cannot throw. The next `settle` rethrows it. */
   broke(error: unknown): void {
     this.isUnsettled = true;
     this.#broken ??= { error };
@@ -87,7 +87,7 @@ export class Context {
     return fresh;
   }
 
-  /** The strength of a fault, 0 once everything is healed. */
+  /** Returns a fault's strength, which is 0 in the liveness phase. */
   faultNow(fault: Fault): number {
     return this.healed ? 0 : this.parameters.faults[fault];
   }

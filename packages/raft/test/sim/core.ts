@@ -2,7 +2,7 @@ import { loadWal, REAL_WAL } from "./wal-module.js";
 import type { WalModule } from "./wal-module.js";
 import type { Raft, checkInvariants, configurationEntryBytes } from "../../dist/core/index.js";
 
-/** What is under test: the real core and log, or a copy of either that was broken on purpose. */
+/** The code under test, which is the real core and log or a mutant of either. */
 export interface CoreModule {
   readonly Raft: typeof Raft;
   readonly checkInvariants: typeof checkInvariants;
@@ -10,10 +10,10 @@ export interface CoreModule {
   readonly wal: WalModule;
 }
 
-/** Where the real one is compiled to, seen from `dist-test/sim`. */
+/** The URL of the real compiled core, resolved from `dist-test/sim`. */
 export const REAL_CORE = new URL("../../dist/core/index.js", import.meta.url).href;
 
-/** `url` is that of the compiled core, `walFolder` where the compiled log is. */
+/** Loads the compiled core from `url` and the compiled log from `walFolder`. */
 export async function loadCore(url: string, walFolder: string = REAL_WAL): Promise<CoreModule> {
   const [core, wal] = await Promise.all([
     import(url) as Promise<Omit<CoreModule, "wal">>,

@@ -7,16 +7,16 @@ import type { Random } from "./random.js";
 const SYNCS: ReadonlySet<Operation> = new Set(["datasync", "sync", "syncDirectory"]);
 const TAKES_SPACE: ReadonlySet<Operation> = new Set(["writev", "open", "link"]);
 
-/** Makes a simulated disk take its time, and fail, as the run's parameters say. */
+/** Adds latency and failures to a simulated disk, according to the run's parameters. */
 export class DiskBehaviour {
   readonly #context: Context;
   readonly #random: Random;
   readonly #disk: SimulatedDisk;
-  /** Called when power is to be lost after so long. */
+  /** Schedules a power loss after the given delay. */
   losePower: (delayMicros: number) => void = () => undefined;
-  /** Times slower than usual. */
+  /** The factor by which the disk is currently slowed down. */
   slowness = 1;
-  /** A sync failed since the last power loss: what programs see may be on no disk. */
+  /** Whether a sync has failed since the last power loss, so that readable data may not be on the disk. */
   hasForgotten = false;
 
   constructor(context: Context, random: Random, disk: SimulatedDisk) {
@@ -24,7 +24,7 @@ export class DiskBehaviour {
     this.#random = random;
     this.#disk = disk;
     disk.pace = (operation, _path, effect, done) => {
-      // A call that the process does not come back from has taken effect, or not.
+      // A call takes effect at its start or its end, so a call interrupted by a crash may or may not have happened.
       const isLate = random.chance(0.5);
       if (!isLate) effect();
       context.after(this.#latency(operation), () => {
@@ -38,18 +38,18 @@ export class DiskBehaviour {
     disk.failedSyncKeeps = () => random.chance(0.5);
   }
 
-  /** A new process has mounted it. */
+  /** Re-enables fault injection after a new process has mounted the disk. */
   mounted(): void {
     this.#disk.fault = (operation, path) => this.#failure(operation, path);
   }
 
-  /** How strong a fault is now. */
+  /** Returns a fault's current strength. */
   now(fault: DiskFault): number {
     const { healed, parameters } = this.#context;
     return healed ? 0 : (parameters.disk?.faults[fault] ?? 0);
   }
 
-  /** What a power loss leaves of what is pending: everything, nothing, or some. */
+  /** Cuts the power, keeping all, none or a random part of the unsynced changes. */
   powerLoss(): void {
     const keep = this.#random.pick([0, 0.3, 0.5, 0.9, 1]);
     let kept = 0;

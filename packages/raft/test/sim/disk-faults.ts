@@ -1,8 +1,8 @@
 import { Random } from "./random.js";
 
 /**
- * What the disk under the real log does beside losing what was not synced. With how likely it is drawn: for a call, for
- * an opening, or (`secondOpener`) how often within a mean time of the nemesis.
+ * The faults of the disk under the real log, each with the range from which its strength is drawn. The strength is a
+ * probability per call or per opening. For `secondOpener` it is a rate relative to the nemesis's mean interval.
  */
 export const DISK_FAULTS = {
   writeFailure: ["a write fails with EIO, after a part of it (W1)", 0.0003, 0.003],
@@ -24,7 +24,7 @@ export function isDiskFault(name: string): name is DiskFault {
   return Object.hasOwn(DISK_FAULTS, name);
 }
 
-/** What comes of faults and of use, counted: each must have come in a long run. */
+/** Counted events that must each occur in a long run. */
 export const DISK_TALLIES = {
   openings: "openings that came to an end",
   batches: "batches written and synced",
@@ -43,17 +43,17 @@ export type DiskTally = keyof typeof DISK_TALLIES;
 
 export const DISK_TALLY_NAMES = Object.keys(DISK_TALLIES) as readonly DiskTally[];
 
-/** How a run uses the real log, and what its disks do. */
+/** The real log's settings and the disks' faults for one run. */
 export interface DiskParameters {
   readonly segmentBytes: number;
   readonly sealAfterMs: number;
   readonly enableMemtable: boolean;
   readonly memtableBytes: number;
-  /** 0: off. */
+  /** Each fault's strength, or 0 if it is off. */
   readonly faults: Readonly<Record<DiskFault, number>>;
 }
 
-/** From a stream of its own, so that a seed is the same run in everything else over either log. */
+/** Uses a separate random stream, so that a seed's other parameters are the same with either kind of log. */
 export function drawDisk(seed: number, without: readonly string[]): DiskParameters {
   const random = new Random(seed, "disk");
   const calm = random.chance(0.1);
@@ -65,7 +65,7 @@ export function drawDisk(seed: number, without: readonly string[]): DiskParamete
     faults[fault] = isOn && !calm && !without.includes(fault) ? strength : 0;
   }
   return {
-    // Small, so that they are changed and deleted often.
+    // Segments are small so that they are rotated and deleted often.
     segmentBytes: random.pick([4096, 4096, 8192, 16_384]),
     sealAfterMs: random.pick([1, 5, 50]),
     enableMemtable: random.chance(0.5),

@@ -3,45 +3,45 @@ import type { EntryLog, SimBase, SimEntry } from "./entry.js";
 
 /** One atomic batch for the log (W3). */
 export interface LogWrite {
-  /** The core's number of it; 0 for a compaction, which is the shell's own. */
+  /** The core's sequence number for this write, or 0 for a compaction, which the shell initiates. */
   readonly writeSeq: number;
   readonly hardState: HardState | null;
-  /** `installed`: all that was there is gone. `compacted`: what it covers is gone. */
+  /** A new base. `installed` discards the whole log, and `compacted` discards only the entries it covers. */
   readonly base: (SimBase & { readonly kind: "installed" | "compacted" }) | null;
-  /** Ascending and without gaps; they replace what stood there and everything behind. */
+  /** Consecutive entries that replace the log from the first entry's index onwards. */
   readonly entries: readonly SimEntry[];
-  /** May leave once this write, and all before it, are durable (R1). */
+  /** Messages that may be sent once this write and all earlier ones are durable (R1). */
   readonly thenSend: readonly Message[];
 }
 
-/** What a process finds when it opens its log. */
+/** The state that a process recovers when it opens its log. */
 export interface Recovered {
   readonly hardState: HardState;
   readonly entries: EntryLog;
 }
 
-/** What a process does with its log; what happens to the disk under it is in `crash`. */
+/** A server's log together with its disk. */
 export interface DurableLog {
-  /** What is on the disk beyond any power loss: what an acknowledgement may promise. */
+  /** The state that survives any power loss, and that an acknowledgement may therefore promise. */
   readonly durable: Recovered;
-  /** Times slower than usual. */
+  /** The factor by which the disk is currently slowed down. */
   slowness: number;
-  /** Whether there is anything that the next power loss may take (W11). */
+  /** Whether the next power loss could lose any data (W11). */
   readonly hasUnsynced: boolean;
   /**
-   * Hands a write over. Writes reach the disk in order. `completed` is called with all that one fsync made durable.
-   * A write that fails is never tried again (W1): `failed` of `open` is called, and nothing after it.
+   * Queues a write. Writes reach the disk in order, and `completed` is called with the writes covered by each fsync. A
+   * failed write is never retried (W1). Instead `failed` is called, and no further callbacks follow.
    */
   append(write: LogWrite): void;
-  /** Reads what is there, makes sure that it lasts (W11), and calls `opened`; or `failed`, and it is to be opened anew. */
+  /** Recovers the log, makes the recovered state durable (W11), and calls `opened`. On an error it calls `failed`. */
   open(callbacks: LogCallbacks): void;
-  /** The process is gone, or the whole machine. Callbacks of this opening are not called any more. */
+  /** Simulates a crash of the process or the machine. No more callbacks of the current opening are called. */
   crash(kind: "kill" | "powerLoss"): void;
 }
 
 export interface LogCallbacks {
   readonly opened: (recovered: Recovered) => void;
   readonly completed: (writes: readonly LogWrite[]) => void;
-  /** The process cannot go on, or the machine it runs on: it is to `crash` in that way, and to be started again. */
+  /** The server must crash in the given way and then restart. */
   readonly failed: (end: "kill" | "powerLoss") => void;
 }

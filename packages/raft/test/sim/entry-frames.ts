@@ -3,13 +3,13 @@ import type { SimEntry } from "./entry.js";
 import { SimulationFailure } from "./failure.js";
 import type { EncodeFrame, Frame } from "./wal-module.js";
 
-/** Number of the entry, and the hash over the log up to it. */
+/** A body starts with the entry's serial number and its chain hash. */
 const BODY_BYTES_MIN = 8;
 const HEADER_BYTES = 32;
 
 /**
- * Entries of a run as frames. An entry is encoded once, and all servers write the same bytes (W2). What is read back
- * must be those bytes, and then is the very entry.
+ * Converts simulated entries to frames and back. Each entry is encoded once, so all servers write the same bytes (W2),
+ * and a frame that is read back must match those bytes exactly.
  */
 export class EntryFrames {
   readonly #encode: EncodeFrame;
@@ -38,7 +38,7 @@ export class EntryFrames {
     return frame;
   }
 
-  /** @throws {SimulationFailure} it is no entry of this run, byte for byte. */
+  /** @throws {SimulationFailure} if the frame is not identical to one that this run wrote. */
   entryOf(frame: Frame): SimEntry {
     const number = frame.bytes.length < HEADER_BYTES + 4 ? -1 : frame.bytes.readUInt32LE(HEADER_BYTES);
     const entry = this.#entries[number];

@@ -12,13 +12,13 @@ import type {
 import { SimulationFailure } from "./failure.js";
 import { mix } from "./random.js";
 
-/** What a client wants done. Doubles as the core's proposal. */
+/** A client's command, which also serves as the core's proposal. */
 export interface Command extends Proposal {
-  /** Unique in the run: names the attempt, not the operation. */
+  /** A number that is unique to this attempt. A retry gets a new one. */
   readonly attempt: number;
-  /** 0: no session, nothing remembers the answer. */
+  /** The session, or 0 if the command has none and is not deduplicated. */
   readonly session: number;
-  /** Counts up within a session; a retry has the number of the first attempt. */
+  /** The number within the session. A retry reuses the number of the first attempt. */
   readonly sequence: number;
   readonly key: string;
   readonly action: Action;
@@ -28,7 +28,7 @@ export type Action =
   | { readonly kind: "write"; readonly value: number }
   | { readonly kind: "cas"; readonly expected: number | null; readonly value: number };
 
-/** An entry with its body. One object in the whole run, made by the leader that proposed it. */
+/** An entry with its body. The proposing leader creates the object, and all servers share it. */
 export interface SimEntry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -36,7 +36,7 @@ export interface SimEntry {
   readonly bytes: number;
   readonly command: Command | null;
   readonly configuration: Configuration | null;
-  /** A hash over the log up to the entry before, and up to this one: equal chains, equal logs (log matching). */
+  /** Hashes of the log up to the previous entry and up to this one. Equal hashes mean equal logs. */
   readonly prevChain: number;
   readonly chain: number;
 }
@@ -51,7 +51,7 @@ export function chainOf(
   return mix(mix(mix(mix(prevChain, index), entryTerm), command?.attempt ?? -1), kind.length);
 }
 
-/** What a log begins behind, with the hash over everything below. */
+/** A log's base, with the chain hash of all entries that it covers. */
 export interface SimBase {
   readonly base: LogBase;
   readonly chain: number;
@@ -66,16 +66,16 @@ export const NO_MEMBERS: Configuration = {
   lease: null,
 };
 
-/** Where a log begins that begins at 1. A server that joins knows no members until it has the log. */
+/** Returns the base of an empty log. A joining server has no members until it receives the log. */
 export function startOfLog(configuration: Configuration): SimBase {
   return { base: { index: 0 as LogIndex, term: 0 as Term, configuration }, chain: 0 };
 }
 
-/** A log with bodies above a base: what a server has in memory, or on its disk. */
+/** A base and the entries after it. It represents a server's log in memory or on disk. */
 export class EntryLog {
   #base: SimBase;
   #entries: SimEntry[];
-  /** Indexes of the configurations above the base. */
+  /** The indexes of the configuration entries after the base. */
   readonly #configurations: number[];
 
   constructor(base: SimBase, entries: readonly SimEntry[] = []) {
@@ -110,7 +110,7 @@ export class EntryLog {
     return this.at(this.configurationIndex)?.configuration ?? this.base.configuration;
   }
 
-  /** Every configuration that is, or may come back, into force, with its place: the base's and all above. */
+  /** Returns the base's configuration and all later ones, with their indexes. */
   configurationsAt(): ConfigurationAt[] {
     const { index, configuration } = this.base;
     const above = this.#configurations.flatMap((place) => {
@@ -122,7 +122,7 @@ export class EntryLog {
     return [{ index, configuration }, ...above];
   }
 
-  /** The configuration that was in force at `index`. */
+  /** Returns the configuration that was in force at `index`. */
   configurationBelow(index: number): Configuration {
     return (
       this.configurationsAt().findLast((at) => at.index <= index)?.configuration ?? this.base.configuration
@@ -133,18 +133,18 @@ export class EntryLog {
     return this.#entries[index - this.baseIndex - 1] ?? null;
   }
 
-  /** The hash over everything up to `index`; null where this log cannot tell. */
+  /** Returns the chain hash at `index`, or null if the index is outside this log. */
   chainAt(index: number): number | null {
     if (index === this.baseIndex) return this.#base.chain;
     return this.at(index)?.chain ?? null;
   }
 
-  /** Whether it holds the entry, in the log or under the base. `chain` is the whole group's truth about `index`. */
+  /** Returns whether the log has the entry with this chain hash, or has already compacted `index`. */
   holds(index: number, chain: number): boolean {
     return index < this.baseIndex || this.chainAt(index) === chain;
   }
 
-  /** Puts `entries` where they belong; what stood there and behind is gone. */
+  /** Truncates the log at the first entry's index, and appends `entries`. */
   replace(entries: readonly SimEntry[]): void {
     const [first] = entries;
     if (first === undefined) return;
@@ -163,14 +163,14 @@ export class EntryLog {
     }
   }
 
-  /** Nothing is left but a new base (R23). */
+  /** Discards all entries and sets a new base (R23). */
   reset(base: SimBase): void {
     this.#base = base;
     this.#entries = [];
     this.#configurations.length = 0;
   }
 
-  /** Lets go of everything up to the base that `base` is. */
+  /** Discards the entries up to the new base. */
   compact(base: SimBase): void {
     const { index } = base.base;
     if (index <= this.baseIndex) return;
@@ -183,7 +183,7 @@ export class EntryLog {
     return this.#entries.slice(from - this.baseIndex - 1, to - this.baseIndex - 1);
   }
 
-  /** The shape of everything above the base, as a restarted core wants it. */
+  /** Returns the metadata of all entries, in the form that a restarting core needs. */
   shapes(): EntryShapes {
     const runs: { term: Term; from: LogIndex; to: LogIndex }[] = [];
     for (const entry of this.#entries) {
@@ -204,7 +204,7 @@ export class EntryLog {
   }
 }
 
-/** Names of servers are "s1", "s2" … */
+/** Servers are named "s1", "s2" and so on. */
 export function nameServer(number: number): ServerId {
   return `s${number}` as ServerId;
 }

@@ -1,4 +1,4 @@
-/** What the simulator found wrong. `what` names the rule; it is the same for the same bug, so that shrinking can tell. */
+/** A violation found by the simulator. `what` names the rule, and lets the shrinker recognize the same bug. */
 export class SimulationFailure extends Error {
   override readonly name = "SimulationFailure";
   readonly what: string;

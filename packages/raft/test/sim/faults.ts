@@ -1,7 +1,4 @@
-/**
- * Every kind of fault, and what counts as one of it. A run over many seeds fails when one came too seldom.
- * The order is that of the report.
- */
+/** All kinds of fault, in the order of the report. A long run fails if any kind occurred too rarely. */
 export const FAULTS = {
   loss: "a message is lost",
   duplicate: "a message arrives twice",
@@ -35,7 +32,7 @@ export type Fault = keyof typeof FAULTS;
 
 export const FAULT_NAMES = Object.keys(FAULTS) as readonly Fault[];
 
-/** Faults that follow from others, and cannot be switched off by themselves. */
+/** Faults that are caused by other faults, and cannot be disabled separately. */
 export const CONSEQUENCES: readonly Fault[] = ["lostWrite", "dropNotice"];
 
 export function isFault(name: string): name is Fault {

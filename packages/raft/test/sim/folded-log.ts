@@ -6,7 +6,7 @@ import type { SimBase } from "./entry.js";
 /** Called for each write as it becomes durable, before it takes effect on `durable`. */
 export type FoldObserver = (durable: Recovered, write: LogWrite) => void;
 
-/** What a log holds in which every write up to some point has taken effect. */
+/** The state of a log after applying a sequence of writes. */
 export class FoldedLog implements Recovered {
   readonly entries: EntryLog;
   #hardState: HardState;

@@ -6,7 +6,7 @@ import type { Snapshot } from "./packet.js";
 import type { Random } from "./random.js";
 import type { SimServer } from "./server.js";
 
-/** Damages stores, and offers their servers snapshots of the others. The core alone decides which of them will do (R26). */
+/** Damages stores, and offers their servers snapshots from the others. The core decides which to accept (R26). */
 export class Healing {
   readonly #cluster: Cluster;
   readonly #random: Random;
@@ -16,7 +16,7 @@ export class Healing {
     this.#random = cluster.context.random("healing");
   }
 
-  /** Damages one store or two, often the leader's. One store always stays whole. */
+  /** Damages one or two stores, often including the leader's. At least one store always stays intact. */
   damage(): void {
     const leader = this.#cluster.leader();
     const order = this.#random.shuffled(this.#whole());
@@ -31,8 +31,8 @@ export class Healing {
   }
 
   /**
-   * Before progress is demanded. Where no whole voter reaches what the damaged servers have compacted, only a backup would help,
-   * so the damage is taken back. Returns whether a store is still damaged.
+   * Prepares for the liveness phase, and returns whether any store is still damaged. If no intact voter has all the
+   * entries that the damaged servers have compacted, only a backup could help, so the damage is undone.
    */
   settle(): boolean {
     const damaged = this.#damaged();
@@ -49,7 +49,7 @@ export class Healing {
     if (!this.#cluster.configurations().every(({ voters }) => voters.includes(source.id))) return false;
     const tail = context.parameters.compactionTailEntries ?? Infinity;
     return damaged.every(({ memory, store }) => {
-      // A compaction may still be on its way to the disk.
+      // A compaction may still be in flight to the disk.
       const index = Math.max(memory.baseIndex, store.checkpoint.base.index - tail);
       const { entries } = source.durable;
       return index <= entries.baseIndex || (index <= entries.lastIndex && oracle.isCommitted(entries, index));
@@ -59,7 +59,7 @@ export class Healing {
   #offerLater(server: SimServer, offered: Snapshot | null): void {
     const { context } = this.#cluster;
     const { faultMicros, tickMicros } = context.parameters;
-    // A transfer takes long; a snapshot that has arrived is offered again at every tick.
+    // A transfer is slow, but a snapshot that has already arrived is offered again at every tick.
     const mean = offered === null && !context.healed ? faultMicros : tickMicros;
     context.after(this.#random.wait(mean), () => {
       if (!server.store.isDamaged || server.life === "gone") return;

@@ -4,15 +4,15 @@ import { SimulationFailure } from "./failure.js";
 import type { Random } from "./random.js";
 import type { SimServer } from "./server.js";
 
-/** In the longest that one campaign waits. */
+/** The time allowed for progress, as a multiple of the longest possible election round. */
 const PATIENCE = 40;
 
-/** What becomes of the servers that are not healed. */
+/** The possible states of a server that is not healed. */
 const FATES = ["down", "isolated", "mute", "deaf"] as const;
 
 /**
- * Heals a random majority, leaves the others broken for good, and waits for a leader, a write, a read and for equal
- * logs and states. Returns how many election timeouts that took.
+ * Heals a random majority and leaves the other servers broken. Then it waits for a leader, a write, a read, and equal
+ * logs and states. Returns the time taken, in election timeouts.
  */
 export async function demandProgress(cluster: Cluster): Promise<number> {
   const { context, network } = cluster;
@@ -20,9 +20,9 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   const random = context.random("liveness");
   context.healed = true;
   network.heal();
-  // The majority is chosen by the configurations that there are; no other comes up behind its back.
+  // Drop pending operator commands, because a new configuration could invalidate the chosen majority.
   for (const server of cluster.present()) server.forgetCommands();
-  // A damaged store needs a whole one, wherever that is (R26).
+  // A damaged store needs access to an intact one, so in that case all servers are healed (R26).
   const healed = cluster.healing.settle() ? cluster.present() : chooseHealed(cluster, random);
   for (const server of cluster.present()) {
     if (healed.includes(server)) revive(server);
@@ -30,7 +30,7 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   }
   const begin = context.now;
   const electionMicros = parameters.electionTimeoutTicks * parameters.tickMicros;
-  // Who is of low priority waits longer; slow disks and networks lengthen everything.
+  // Low-priority servers campaign later, and slow disks and networks lengthen every round.
   const handicap = Math.max(
     ...healed.map(({ isWitness, priority, store }) => 10 - priority + (isWitness || store.isDamaged ? 1 : 0)),
   );
@@ -42,8 +42,8 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   prober.begin();
   while (!prober.isDone || !hasConverged(cluster, healed)) {
     if (context.now > deadline) throw stalled(cluster, healed, prober);
-    // Under load a follower may always be a little behind; equal is equal only once nobody asks for more.
-    // And a window of a single entry may never get to the bottom of what impatient clients pour in.
+    // Stop the clients eventually. Under load a follower may always lag slightly, and a one-entry window may never
+    // drain the backlog that the clients create.
     if (prober.isDone || context.now > (begin + deadline) / 2) context.quiet = true;
     context.runNext();
     if (context.isUnsettled) await context.settle();
@@ -51,7 +51,7 @@ export async function demandProgress(cluster: Cluster): Promise<number> {
   return (context.now - begin) / electionMicros;
 }
 
-/** A majority of every configuration that is in force anywhere, with somebody in it who has data. */
+/** Chooses a majority of every configuration in force, including at least one member that is not a witness. */
 function chooseHealed(cluster: Cluster, random: Random): SimServer[] {
   const order = random.shuffled(cluster.present());
   const chosen = new Set<SimServer>();
@@ -72,7 +72,7 @@ function chooseMajority(
 ): void {
   const inHalf = order.filter(({ id }) => voters.includes(id));
   const needed = voters.length === 0 ? 0 : Math.floor(voters.length / 2) + 1;
-  // Those that other halves have chosen already count here too.
+  // Prefer servers that were already chosen for another voter set.
   inHalf.sort((a, b) => Number(chosen.has(b)) - Number(chosen.has(a)));
   const majority = inHalf.slice(0, needed);
   const withData = inHalf.find(({ id }) => !witnesses.includes(id));
@@ -104,7 +104,7 @@ function breakForGood(
   }
 }
 
-/** Writes, then reads, until both were answered. */
+/** Performs a write and then a read, retrying each until it is answered. */
 class Prober {
   hasWritten = false;
   hasRead = false;
@@ -134,12 +134,12 @@ class Prober {
   }
 }
 
-/** Every healed member of the configuration in force has what its leader has, applied. */
+/** Returns whether every healed member has applied the leader's entire log. */
 function hasConverged(cluster: Cluster, healed: readonly SimServer[]): boolean {
   const leader = cluster.leader();
   if (leader === null || leader.status === null || !healed.includes(leader)) return false;
   const { configuration, currentTerm, lastIndex } = leader.status;
-  // A joint configuration that is to leave on its own has left (§4.3).
+  // A joint configuration with `autoLeave` must have been left (§4.3).
   if (configuration.outgoing.length > 0 && configuration.autoLeave) return false;
   const members = [...configuration.voters, ...configuration.outgoing, ...configuration.learners];
   return healed.every(

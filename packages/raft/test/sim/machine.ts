@@ -2,7 +2,7 @@ import { check } from "./failure.js";
 import type { Command, SimEntry } from "./entry.js";
 import { mix } from "./random.js";
 
-/** What a write was answered: whether it took effect (a compare-and-set may not). */
+/** The result of a write. `swapped` is false if a compare-and-set did not match. */
 export interface Result {
   readonly swapped: boolean;
 }
@@ -12,10 +12,10 @@ interface Remembered {
   readonly result: Result;
 }
 
-/** The reference state machine: registers, and sessions that answer a retry with the first answer (F3). */
+/** The reference state machine. It has registers, and sessions that answer a retry with the first result (F3). */
 export class Machine {
   appliedIndex = 0;
-  /** A hash over everything applied and everything answered. */
+  /** A hash of all applied entries and their results. */
   hash = 0;
   readonly #registers: Map<string, number>;
   readonly #sessions: Map<number, Remembered>;
@@ -31,7 +31,7 @@ export class Machine {
     return this.#registers.get(key) ?? null;
   }
 
-  /** Applies the next entry. Returns the answer, and whether it took effect now; null when it is no command. */
+  /** Applies the next entry. Returns null if it is not a command. `isFirst` is false for a deduplicated retry. */
   apply(entry: SimEntry): { readonly result: Result; readonly isFirst: boolean } | null {
     check(
       entry.index === this.appliedIndex + 1,

@@ -10,7 +10,7 @@ import { simulate } from "./simulation.js";
 import type { Outcome } from "./simulation.js";
 import { Summary } from "./summary.js";
 
-/** Failing seeds that are shrunk and shown; the others are named. */
+/** The number of failing seeds that are shrunk and shown in full. The rest are only listed. */
 const SHOWN = 3;
 
 function main(options: Options): Promise<number> {
@@ -79,7 +79,7 @@ async function runMany(options: Options): Promise<number> {
   return summary.hasPassed ? 0 : 1;
 }
 
-/** What failed, the same smaller, and the lines that run both again. */
+/** Prints the failure, a shrunk version of it, and the commands that replay both. */
 async function explain(outcome: Outcome, options: Options): Promise<void> {
   const { seed, failure } = outcome;
   if (failure === null) return;
@@ -107,7 +107,7 @@ interface Progress {
   stop(): void;
 }
 
-/** A bar on a terminal, a line for each tenth elsewhere. Never in what is piped as JSON. */
+/** Shows a progress bar on a terminal, and otherwise prints a line for every 10 %. */
 function startProgress(total: number, options: Options): Progress {
   if (options.quiet || options.json) return { at: () => undefined, stop: () => undefined };
   if (process.stderr.isTTY) {

@@ -10,14 +10,14 @@ interface InFlight {
   readonly lastIndex: number;
 }
 
-/** Recognises the rare branches by what goes in and comes out. */
+/** Detects the core's rare branches from its inputs and outputs. */
 export class MarkWatch {
   readonly #marks: Marks;
   readonly #uncommittedBytesMax: number;
-  /** By server: writes with entries that are on their way to the disk, and those of them that were overwritten. */
+  /** Each server's recent entry writes. `#overwritten` has the writes that were truncated while in flight. */
   readonly #writes = new Map<number, InFlight[]>();
   readonly #overwritten = new Map<number, Set<number>>();
-  /** What arrived in the running turn. */
+  /** The messages received in the current turn. */
   #received: Message[] = [];
   /** Servers that are about to campaign because of a dropped connection. */
   readonly #fast = new Set<number>();

@@ -1,6 +1,6 @@
 /**
- * Rare branches of the core, recognised from outside by states and messages. A run over many seeds in which nobody came
- * by one of them has shown nothing about it, and fails.
+ * The core's rare branches, as recognized from its states and messages. A long run fails if it never reaches one of
+ * them, because that branch was then not tested.
  */
 export const MARKS = {
   candidateLost: "a candidate follows again without having won",

@@ -6,18 +6,18 @@ import type { FoldObserver } from "./folded-log.js";
 import type { Random } from "./random.js";
 
 /**
- * Stands for the log on disk: a sequence of writes of which a prefix is synced. One fsync at a time covers everything
- * that was handed over when it began; a crash keeps any number of the writes that it covered, in order.
+ * Models the log as a sequence of writes with a synced prefix. One fsync runs at a time, and covers all writes queued
+ * when it began. A crash keeps a random prefix of the writes that the running fsync covers.
  */
 export class ModelLog implements DurableLog {
   readonly #context: Context;
   readonly #random: Random;
   readonly #folded: FoldedLog;
-  /** Handed over and not synced. */
+  /** The writes that are queued but not synced. */
   #pending: LogWrite[] = [];
-  /** How many of `#pending` the running fsync covers; 0: none runs. */
+  /** The number of pending writes that the running fsync covers, or 0 if none is running. */
   #syncing = 0;
-  /** What belongs to an earlier opening is ignored. */
+  /** Counts openings and crashes, so that callbacks from an earlier opening can be ignored. */
   #opening = 0;
   #callbacks: LogCallbacks | null = null;
   slowness = 1;
@@ -41,7 +41,7 @@ export class ModelLog implements DurableLog {
     this.#opening += 1;
     const opening = this.#opening;
     this.#callbacks = callbacks;
-    // Found, but perhaps in the page cache only: it is written again and synced before anything is promised (W11).
+    // Recovered writes may exist only in the page cache, so they are synced before the log is used (W11).
     this.#context.after(this.#latency(), () => {
       if (opening !== this.#opening) return;
       this.#fold(this.#pending.length);
@@ -53,7 +53,7 @@ export class ModelLog implements DurableLog {
     this.#opening += 1;
     this.#callbacks = null;
     const reached = this.#syncing > 0 ? this.#syncing : this.#pending.length;
-    // The next write waits for the fsync of the one before it (W3), so what is behind it never left the process.
+    // A write waits for the previous fsync (W3), so writes beyond the running fsync never left the process.
     const kept = reached === 0 || this.#random.chance(0.4) ? 0 : this.#random.between(1, reached);
     const lost = this.#pending.length - kept;
     this.#syncing = 0;
@@ -86,7 +86,7 @@ export class ModelLog implements DurableLog {
     });
   }
 
-  /** The first `count` pending writes are on the disk for good. */
+  /** Makes the first `count` pending writes durable. */
   #fold(count: number): void {
     for (const write of this.#pending.splice(0, count)) this.#folded.fold(write);
   }

@@ -6,7 +6,7 @@ import type { SimServer } from "./server.js";
 
 type Act = (nemesis: Nemesis) => void;
 
-/** What the nemesis can do, beside the faults of single messages and writes. */
+/** The nemesis's actions. Faults of individual messages and writes are injected by the network and the disks. */
 const ACTS: Partial<Record<Fault, Act>> = {
   oneWayCut: (nemesis) => nemesis.oneWayCut(),
   halves: (nemesis) => nemesis.halves(),
@@ -27,14 +27,14 @@ const ACTS: Partial<Record<Fault, Act>> = {
 };
 const ACT_NAMES = Object.keys(ACTS) as readonly Fault[];
 
-/** Does harm on a schedule of its own, and takes it back after a while. */
+/** Injects faults at random times, and undoes each one after a while. */
 export class Nemesis {
   readonly #cluster: Cluster;
   readonly #context: Context;
   readonly #random: Random;
   readonly #weights: readonly (readonly [Fault, number])[];
   #actions = 0;
-  /** Partitions replace each other; an older one's end must not end the newer. */
+  /** Numbers the partitions, so that the scheduled end of an old partition does not heal a newer one. */
   #partition = 0;
 
   constructor(cluster: Cluster) {
@@ -126,7 +126,7 @@ export class Nemesis {
   }
 
   crashOne(kind: "kill" | "powerLoss"): void {
-    // The leader half of the time: there most is under way.
+    // Target the leader half of the time, because it has the most work in flight.
     const leader = this.#cluster.leader();
     const server = leader !== null && this.#random.chance(0.5) ? leader : this.#random.pick(this.#servers());
     if (server.life === "down") return;
@@ -140,7 +140,7 @@ export class Nemesis {
   }
 
   latePowerLoss(): void {
-    // Most of the time nothing is on its way to a disk; wherever something is, is the place.
+    // Unsynced writes are rare, so target every server that has some.
     const busy = this.#servers().filter(({ log }) => log.hasUnsynced);
     for (const server of busy) {
       if (server.life === "up") this.#cluster.crash(server, "kill");
@@ -150,7 +150,7 @@ export class Nemesis {
 
   #losePowerLater(server: SimServer): void {
     const { bootEpoch } = server;
-    // While it is down, or while the next process opens the log and syncs what it found.
+    // The power fails either while the server is down or while its next process recovers the log.
     const delay = this.#random.wait(this.#context.parameters.faultMicros / 20);
     this.#context.after(delay, () => {
       if (this.#context.healed || server.life === "up" || server.bootEpoch > bootEpoch + 1) return;
@@ -169,7 +169,7 @@ export class Nemesis {
     this.#later(() => server.resume());
   }
 
-  /** What a lease has to survive: nobody tells the leader that time went on without it (R19). */
+  /** Tests leader leases (R19). The leader resumes without learning that another server may have been elected. */
   isolatedPause(): void {
     const { electionTimeoutTicks, tickMicros } = this.#context.parameters;
     const leader = this.#cluster.leader();
@@ -217,7 +217,7 @@ export class Nemesis {
     });
   }
 
-  /** Takes the harm back after a while, or leaves it to the end of all harm. */
+  /** Undoes a fault after a random delay, unless the liveness phase has begun by then. */
   #later(undo: () => void): void {
     this.#context.after(this.#random.wait(this.#context.parameters.faultMicros), () => {
       if (!this.#context.healed) undo();

@@ -4,11 +4,11 @@ import { numberOf } from "./entry.js";
 import type { Packet } from "./packet.js";
 import type { Random } from "./random.js";
 
-/** Servers a run can have in all, those that come later included. */
+/** The maximum number of servers in a run, including those added later. */
 export const SERVERS_MAX = 32;
 const REMEMBERED = 128;
 
-/** Bulk data and the rest travel in lanes of their own (C5), so that they overtake each other even on a good network. */
+/** Bulk data and other messages use separate lanes (C5), so they can be reordered even on a healthy network. */
 const LANES = 2;
 
 export class Network {
@@ -16,19 +16,19 @@ export class Network {
   readonly #deliver: (packet: Packet) => void;
   readonly #random: Random;
   readonly #replays: Random;
-  /** By link: from x SERVERS_MAX + to. */
+  /** Links are identified by `linkOf`. */
   readonly #cut = new Set<number>();
   readonly #slow = new Map<number, number>();
   readonly #lastArrival: number[] = [];
-  /** Delivered a while ago, for replays. */
+  /** Recently delivered packets, kept for replays. */
   readonly #old: Packet[] = [];
   #remembered = 0;
-  /** When everything was healed: a configuration that is on its way since before then never arrives. */
+  /** The time of `heal`. A configuration entry that was sent before this time is never delivered. */
   #healing = 0;
-  /** The same of kinds that are seldom sent, or they would never come again. */
+  /** Rare kinds of packet are kept separately, because common ones would otherwise displace them. */
   readonly #oldSeldom: Packet[] = [];
   #rememberedSeldom = 0;
-  /** By receiver: the last snapshot that was announced to it. */
+  /** The last snapshot announcement that each server received. */
   readonly #announced = new Map<ServerId, Packet>();
 
   constructor(context: Context, deliver: (packet: Packet) => void) {
@@ -72,7 +72,7 @@ export class Network {
     this.#cut.clear();
   }
 
-  /** As good as new: what is on its way still arrives some day, but nothing queues behind it. */
+  /** Clears all faults. Packets in flight still arrive, but new packets do not queue behind them. */
   heal(): void {
     this.#healing = this.#context.now;
     this.#cut.clear();
@@ -88,7 +88,7 @@ export class Network {
     this.#slow.delete(linkOf(from, to));
   }
 
-  /** A snapshot that was announced to an earlier life of a server is announced to the next (R23). */
+  /** Sometimes replays a snapshot announcement to a server that has restarted since receiving it (R23). */
   replayAnnouncement(to: ServerId): void {
     const packet = this.#announced.get(to);
     if (packet === undefined || !this.#replays.chance(Math.min(1, this.#context.faultNow("replay") * 100)))
@@ -134,7 +134,7 @@ export class Network {
     }
   }
 
-  /** What was delivered long ago comes once more. */
+  /** Sometimes delivers an old packet again. */
   #maybeReplay(cause: Packet): void {
     const context = this.#context;
     if (!this.#replays.chance(context.faultNow("replay"))) return;

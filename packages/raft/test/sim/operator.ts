@@ -6,16 +6,16 @@ import { SERVERS_MAX } from "./network.js";
 import type { Random } from "./random.js";
 import type { SimServer } from "./server.js";
 
-/** Members that a group has at most, learners included. */
+/** The maximum number of members, including learners. */
 const MEMBERS_MAX = 7;
 
-/** Runs the group: hands leadership over, adds and replaces members, switches leases. Often at the wrong moment. */
+/** Issues leadership transfers, membership changes and lease changes at random, often at bad moments. */
 export class Operator {
   readonly #cluster: Cluster;
   readonly #context: Context;
   readonly #random: Random;
   #commands = 0;
-  /** Servers that were members at some time. */
+  /** The servers that have been members at some point. */
   readonly #seen = new Set<number>();
   #lastNumber: number;
 
@@ -38,7 +38,7 @@ export class Operator {
   }
 
   #act(): void {
-    // Mostly the leader is asked, now and then somebody who has to refuse.
+    // Usually ask the leader, but sometimes a random server, which must reject the command unless it leads.
     const leader = this.#cluster.leader();
     const asked =
       leader !== null && this.#random.chance(0.9) ? leader : this.#random.pick(this.#cluster.present());
@@ -80,7 +80,7 @@ export class Operator {
       members.push(this.#join());
     }
     if (voters.length > 1 && this.#random.chance(members.length === 0 ? 0.9 : 0.4)) {
-      // Half of the time the leader itself: it has to manage its own removal.
+      // Half of the time, the leader has to manage its own removal.
       const id = this.#random.chance(0.5) && voters.includes(asked.id) ? asked.id : this.#random.pick(voters);
       members.push(this.#random.chance(0.75) ? { kind: "remove", id } : { kind: "demote", id });
     }
@@ -90,7 +90,7 @@ export class Operator {
     asked.arrive({ kind: "changeMembership", change: { members, joint } });
   }
 
-  /** A new server, with an empty disk and a name that nobody ever had (R25). */
+  /** Starts a new server with an empty disk and a name that has never been used (R25). */
   #join(): MemberChange {
     this.#lastNumber += 1;
     const witness = this.#context.parameters.witnesses > 0 && this.#random.chance(0.3);
@@ -98,12 +98,12 @@ export class Operator {
     return { kind: "addLearner", id: nameServer(this.#lastNumber), witness };
   }
 
-  /** Whoever is a member of nothing any more may be wiped; often it just goes on running. */
+  /** Wipes some of the servers that are no longer in any configuration. The others keep running. */
   #wipeRemoved(): void {
     const inUse = this.#cluster.membersAnywhere();
     for (const server of this.#cluster.present()) {
       if (inUse.has(server.id)) this.#seen.add(server.number);
-      // One that no log names yet may be about to join.
+      // A server that has never been a member may be about to join, so it is spared.
       else if (this.#seen.has(server.number) && this.#random.chance(0.3)) server.retire();
     }
   }

@@ -2,28 +2,28 @@ import type { LogBase, Message, ServerId } from "../../dist/core/index.js";
 import type { SimBase, SimEntry } from "./entry.js";
 import type { Machine } from "./machine.js";
 
-/** The state machine at an index, with what a log behind it begins with. */
+/** The state machine at an index, with the corresponding log base. */
 export interface Snapshot extends SimBase {
   readonly machine: Machine;
 }
 
-/** A message of the core, with the bodies that the shell put into it. */
+/** A message from the core, with the entry bodies that the shell attached. */
 export interface CorePacket {
   readonly kind: "core";
   readonly from: ServerId;
   readonly to: ServerId;
   readonly message: Message;
   readonly entries: readonly SimEntry[];
-  /** Of the base that an `installSnapshot` names. */
+  /** The chain hash of the base in an `installSnapshot` message. */
   readonly baseChain: number;
 }
 
-/** A piece of a snapshot's data, from shell to shell. */
+/** A chunk of snapshot data, which the shells exchange without involving the cores. */
 export interface ChunkPacket {
   readonly kind: "chunk";
   readonly from: ServerId;
   readonly to: ServerId;
-  /** The message that announced it was of this term (R23). */
+  /** The term of the message that announced the snapshot (R23). */
   readonly term: number;
   readonly transfer: number;
   readonly chunk: number;
@@ -32,7 +32,7 @@ export interface ChunkPacket {
   readonly snapshot: Snapshot;
 }
 
-/** The receiver of a snapshot has all of it, or has no use for it. */
+/** The receiver's report that it has the whole snapshot, or that it rejected the snapshot. */
 export interface ReportPacket {
   readonly kind: "report";
   readonly from: ServerId;

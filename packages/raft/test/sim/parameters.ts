@@ -5,18 +5,18 @@ import { FAULT_NAMES } from "./faults.js";
 import type { Fault } from "./faults.js";
 import { Random } from "./random.js";
 
-/** What a person, or the shrinking, takes away from what a seed would do. `null`: as the seed says. */
+/** Overrides of a seed's parameters, set by the user or the shrinker. A null field keeps the seed's value. */
 export interface Overrides {
   readonly servers: number | null;
   readonly clients: number | null;
-  /** Steps of the cores before the liveness phase. */
+  /** The number of core steps before the liveness phase. */
   readonly steps: number | null;
-  /** How many actions of the operator happen at most. */
+  /** The maximum number of operator commands. */
   readonly commands: number | null;
-  /** How many actions of the nemesis happen at most. */
+  /** The maximum number of nemesis actions. */
   readonly actions: number | null;
   readonly without: readonly (Fault | DiskFault)[];
-  /** What stands under the cores: the model of a log, or the real one on simulated disks. */
+  /** Whether the servers use a model of the log, or the real log on simulated disks. */
   readonly log: "model" | "real";
 }
 
@@ -32,7 +32,7 @@ export const NO_OVERRIDES: Overrides = {
 
 export const ON_REAL_LOG: Overrides = { ...NO_OVERRIDES, log: "real" };
 
-/** Everything that a run is drawn from its seed: which features and faults are on, and how strong. Times in microseconds. */
+/** The features, faults and timings of a run, all drawn from its seed. */
 export interface Parameters {
   readonly seed: number;
   readonly servers: number;
@@ -48,51 +48,51 @@ export interface Parameters {
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
   readonly uncommittedBytesMax: number;
-  /** Size of a command's entry is drawn from [32, this). */
+  /** The upper bound on the size of a command's entry. */
   readonly entryBytesMax: number;
   readonly networkMicros: number;
   readonly diskMicros: number;
   readonly applyMicros: number;
-  /** A turn of the event loop takes up to this long; what arrives meanwhile is stepped together. */
+  /** The maximum length of an event-loop turn. Events that arrive during it are stepped together. */
   readonly turnMicros: number;
   readonly clientWaitMicros: number;
   readonly clientTimeoutMicros: number;
-  /** Mean time between a server's checkpoints. */
+  /** The mean time between a server's checkpoints. */
   readonly checkpointMicros: number;
   readonly readShare: number;
-  /** Share of the clients that use sessions, and so may try a write again. */
+  /** The fraction of clients that use sessions, and can therefore retry writes. */
   readonly sessionShare: number;
-  /** How often a client stays with a server that does not answer. */
+  /** The probability that a client stays with a server that does not answer. */
   readonly loyalty: number;
-  /** How often a process that died is started again at once. */
+  /** The probability that a crashed process is restarted immediately. */
   readonly quickRestartShare: number;
-  /** After a pause, the ticks that fell due come all together instead of one. */
+  /** Whether all ticks missed during a pause are delivered afterwards, rather than just one. */
   readonly tickBursts: boolean;
-  /** Servers hear of dropped connections. */
+  /** Whether servers are notified of dropped connections. */
   readonly dropNotices: boolean;
-  /** Mean time between two actions of the nemesis. */
+  /** The mean time between two nemesis actions. */
   readonly nemesisMicros: number;
-  /** How long what the nemesis did lasts, on average. */
+  /** The mean duration of a fault. */
   readonly faultMicros: number;
-  /** How leases are used at first; null: not at all. The operator may change it where `leaseChanges` says so. */
+  /** The initial lease settings, or null for no leases. The operator may change them if `leaseChanges` is set. */
   readonly lease: LeaseSettings | null;
   readonly leaseChanges: boolean;
-  /** Of the voters at the beginning. */
+  /** The number of founding voters that are witnesses. */
   readonly witnesses: number;
   readonly lowPriorityShare: number;
   readonly fastFailoverTicks: number;
   readonly promotionLagEntriesMax: number;
-  /** Entries that stay in the log behind a checkpoint; null: nothing is ever compacted. */
+  /** The number of entries that the log keeps before a checkpoint, or null to never compact. */
   readonly compactionTailEntries: number | null;
-  /** The group was restored from a backup of this index: its log begins behind it. 0: a new group. */
+  /** The index of the backup from which the group was restored, or 0 for a new group. */
   readonly restoredIndex: number;
-  /** Mean time between two commands of the operator; null: there is none. */
+  /** The mean time between two operator commands, or null for no operator. */
   readonly operatorMicros: number | null;
-  /** The operator changes members, beside handing leadership over. */
+  /** Whether the operator changes the membership, in addition to transferring the leadership. */
   readonly memberChanges: boolean;
-  /** Probability for faults of single messages and writes, weight for what the nemesis does. 0: off. */
+  /** A probability for faults of messages and writes, or a weight for nemesis actions. Zero disables the fault. */
   readonly faults: Readonly<Record<Fault, number>>;
-  /** null: the log is a model. */
+  /** Null if the run uses the model of the log. */
   readonly disk: DiskParameters | null;
 }
 
@@ -118,16 +118,16 @@ export function drawParameters(seed: number, overrides: Overrides): Parameters {
   const tiny = random.chance(0.4);
   const messageBytesMax = tiny ? random.pick([1, 64, 200]) : 1024 * 1024;
   const electionMicros = tickMicros * electionTimeoutTicks;
-  // Elections work only where they take much longer than messages and writes do (§3.9).
+  // Elections work only if the election timeout is much longer than messages and writes take (§3.9).
   const hopMicros = Math.min(tickMicros, electionMicros / 12);
-  // Whether all of it is calm: the paths of a healthy group have to work as well.
+  // A few runs have no faults, so that the paths of a healthy group are tested too.
   const calm = random.chance(0.04);
   const faults = drawFaults(random, calm, overrides.without);
   return {
     seed,
     servers: overrides.servers ?? servers,
     clients: overrides.clients ?? clients,
-    // More clients than that on one key, and its history cannot be judged in any time.
+    // Many clients get more keys, because a history with too many clients per key takes too long to check.
     keys: clients > 8 ? 8 : random.between(1, 5),
     steps: overrides.steps ?? random.between(4_000, 14_000),
     actions: overrides.actions ?? Infinity,
@@ -176,7 +176,7 @@ type Features = Pick<
 >;
 
 function drawFeatures(random: Random, servers: number, electionMicros: number, drift: number): Features {
-  // The smallest margin that covers clocks which differ by the drift in both directions, and sometimes more (R19).
+  // Use the smallest margin that covers clock drift in both directions, and sometimes a larger one (R19).
   const margin = Math.max(1, Math.ceil((200 * drift) / (1 + drift))) + random.pick([0, 0, 10]);
   const lease = { electionTimeoutMicros: Math.ceil(electionMicros), marginPercent: margin };
   return {

@@ -7,16 +7,16 @@ import { SEGMENT_HEADER_BYTES, segmentPath, segmentsOn } from "./wal-layout.js";
 import type { SegmentOnDisk } from "./wal-layout.js";
 import type { WalModule } from "./wal-module.js";
 
-/** Damage that was done to a log while nobody had it open, and that somebody mends. */
+/** Damage done to a closed log, with a function that repairs it. */
 export interface PlantedDamage {
   readonly fault: DiskFault;
-  /** The code of the error that the next opening must end with; null: it must open as if nothing were. */
+  /** The error code that the next opening must fail with, or null if the log must open normally. */
   readonly refusal: string | null;
   readonly where: string;
   readonly mend: () => void;
 }
 
-/** Of a term that no group ever comes to. */
+/** A term that no run ever reaches. */
 const FOREIGN_TERM = 1_000_000 as Term;
 
 export interface Planter {
@@ -27,7 +27,7 @@ export interface Planter {
   readonly wal: WalModule;
 }
 
-/** Each returns null where the log has no place for it. */
+/** Each function returns null if the log has no suitable place for its damage. */
 export const PLANTS: Partial<Record<DiskFault, (planter: Planter) => PlantedDamage | null>> = {
   bitFlip: plantFlip,
   foreignBatch: plantForeignBatch,
@@ -35,8 +35,8 @@ export const PLANTS: Partial<Record<DiskFault, (planter: Planter) => PlantedDama
 };
 
 /**
- * Anywhere before the last two batches: of these the last may be torn, and then nothing tells damage in the one before
- * from that (W3). Segments without a batch in them come last, and count for nothing.
+ * Flips a bit before the last two batches. The last batch may be torn, and damage in the one before it would then look
+ * like part of the torn tail (W3). Trailing segments without batches are ignored.
  */
 function plantFlip({ disk, random }: Planter): PlantedDamage | null {
   const segments = segmentsOn(disk);
@@ -46,7 +46,7 @@ function plantFlip({ disk, random }: Planter): PlantedDamage | null {
   const ranges = segments
     .slice(0, bound.at + 1)
     .map((segment, at) => ({ path: segment.path, bytes: at === bound.at ? bound.from : segment.end }));
-  // Headers of segments are few, and are to be hit as well.
+  // Segment headers are a small target, so they are sometimes hit on purpose.
   const { path, bytes } = random.pick(ranges);
   const offset = random.chance(0.1) ? random.below(SEGMENT_HEADER_BYTES) : random.below(bytes);
   const bit = random.below(8);
@@ -60,7 +60,7 @@ function plantFlip({ disk, random }: Planter): PlantedDamage | null {
   };
 }
 
-/** What a segment that was used before could hold, had its bytes been left there: whole, in its place, next in number. */
+/** Appends a batch that is valid except for its checksum seed, like leftover data in a reused segment. */
 function plantForeignBatch({ disk, group, random, wal }: Planter): PlantedDamage | null {
   const segments = segmentsOn(disk);
   const segment = segments.findLast(hasContent);
@@ -94,7 +94,7 @@ function hasContent({ batches, bytes, end }: SegmentOnDisk): boolean {
   return batches.length > 0 || bytes.subarray(end).some((byte) => byte !== 0);
 }
 
-/** What a writer leaves that does not know that it has lost the log: its next segment, behind the new writer's. */
+/** Adds a segment from an older epoch at the end, as a writer that had lost the lock unknowingly would. */
 function plantStaleSegment({ disk, dir }: Planter): PlantedDamage | null {
   const segments = segmentsOn(disk);
   const newest = segments.at(-1);

@@ -5,8 +5,8 @@ import type { WorkerTask } from "./worker.js";
 const WORKER = new URL("./worker.js", import.meta.url);
 
 /**
- * A seed whose run does not come back at all. Generous: a seed takes a second of a processor's time, a few at most. It
- * is that time which counts, since how long it takes on the wall says nothing where others want the processor too.
+ * A seed is considered hung after this much CPU time, although it normally needs a few seconds at most. Wall-clock time
+ * is not used, because it depends on how busy the machine is.
  */
 const HANG_CPU_SECONDS = 60;
 const LOOK_MILLIS = 1_000;
@@ -14,11 +14,11 @@ const LOOK_MILLIS = 1_000;
 export interface PoolOptions extends WorkerTask {
   readonly seeds: { readonly from: number; readonly to: number };
   readonly jobs: number;
-  /** Called for each seed as it ends, in no particular order. Returning false ends the run early. */
+  /** Called as each seed finishes, in no particular order. Returning false stops the run. */
   readonly onOutcome: (outcome: Outcome) => boolean | Promise<boolean>;
 }
 
-/** Runs the seeds in threads. Resolves once all of them, or as many as were wanted, have ended. */
+/** Runs the seeds in worker threads. Resolves when all have finished or `onOutcome` has stopped the run. */
 export async function runSeeds(options: PoolOptions): Promise<void> {
   const { from, to } = options.seeds;
   let next = from;
@@ -48,7 +48,7 @@ function runThread(
     const startWatchdog = (): void => {
       const before = process.cpuUsage();
       watchdog = setInterval(() => {
-        // Of all threads together: each may have used its share of it.
+        // This is the CPU time of all threads, so the limit is multiplied by their number.
         const { system, user } = process.cpuUsage(before);
         if (system + user > HANG_CPU_SECONDS * 1e6 * task.jobs)
           giveUp("stalled: a step of the core does not come back", `in ${HANG_CPU_SECONDS} s`);
@@ -58,7 +58,7 @@ function runThread(
       clearInterval(watchdog);
       worker.terminate().then(() => resolve(), reject);
     };
-    /** Only the end of the thread ends the loop that it is in; another one goes on with the rest. */
+    /** A hung loop can only be stopped by terminating its thread. A new thread runs the remaining seeds. */
     const giveUp = (what: string, stack: string): void => {
       clearInterval(watchdog);
       Promise.all([report(ended(current, what, stack)), worker.terminate()])
@@ -73,7 +73,7 @@ function runThread(
       startWatchdog();
       worker.postMessage(seed);
     };
-    // Thrown where the run could not catch it.
+    // This handles exceptions that the simulation could not catch.
     worker.on("error", (error) => giveUp(`${error.name}: ${error.message}`, error.stack ?? ""));
     worker.on("message", (outcome: Outcome) => {
       clearInterval(watchdog);
@@ -83,7 +83,7 @@ function runThread(
   });
 }
 
-/** A seed whose run did not come to its own end. */
+/** Returns the outcome for a seed that hung or crashed its thread. */
 function ended(seed: number, what: string, stack: string): Outcome {
   return {
     seed,

@@ -1,6 +1,6 @@
 /**
- * One stream of pseudo-random numbers. Every kind of decision has a stream of its own, named, so that switching a
- * fault off leaves the decisions of all others as they were: that is what makes shrinking work.
+ * A named stream of pseudo-random numbers. Each kind of decision has its own stream, so disabling one fault does not
+ * change the other decisions. Shrinking depends on this.
  */
 export class Random {
   #a: number;
@@ -15,7 +15,7 @@ export class Random {
     for (let round = 0; round < 12; round += 1) this.next();
   }
 
-  /** A whole number in [0, 2^32): small fast counting (Doty-Humphrey). */
+  /** Returns an integer in [0, 2^32), using Doty-Humphrey's sfc32 generator. */
   next(): number {
     const sum = (this.#a + this.#b + this.#counter) >>> 0;
     this.#counter = (this.#counter + 1) >>> 0;
@@ -25,22 +25,22 @@ export class Random {
     return sum;
   }
 
-  /** In [0, 1). */
+  /** Returns a number in [0, 1). */
   fraction(): number {
     return this.next() / 2 ** 32;
   }
 
-  /** A whole number in [0, bound). */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.fraction() * bound);
   }
 
-  /** A whole number in [from, to], both included. */
+  /** Returns an integer in [from, to]. */
   between(from: number, to: number): number {
     return from + this.below(to - from + 1);
   }
 
-  /** In [from, to), every order of magnitude equally likely. */
+  /** Returns a log-uniformly distributed number in [from, to). */
   magnitude(from: number, to: number): number {
     return from * Math.exp(this.fraction() * Math.log(to / from));
   }
@@ -55,7 +55,7 @@ export class Random {
     return picked;
   }
 
-  /** Time to the next of events that come every `mean` on average. */
+  /** Returns an exponentially distributed delay with the given mean. */
   wait(mean: number): number {
     return Math.ceil(-Math.log(1 - this.fraction()) * mean);
   }

@@ -11,10 +11,10 @@ import type { Mutant } from "./mutants/mutant.js";
 import { runMutants } from "./mutants/run.js";
 import { REAL_WAL } from "./wal-module.js";
 
-/** Shorter than the command's runs: what is wanted is many openings, not many steps. */
+/** These runs are short, because the test needs many openings rather than many steps. */
 const SHORT = { ...ON_REAL_LOG, steps: 2_000 };
 
-/** Mutants that fall to the first seeds. */
+/** Mutants that the first few seeds kill. */
 const SHORT_LIST = ["C8 ack before fsync", "W4 no directory sync"];
 
 describe("the simulator over the real log", () => {

@@ -18,7 +18,7 @@ import type { WalModule } from "./wal-module.js";
 
 const DIR = "wal";
 
-/** What all logs of a run share. */
+/** The state shared by all logs of a run. */
 export interface RealLogs {
   readonly context: Context;
   readonly wal: WalModule;
@@ -31,17 +31,17 @@ export interface RealLogs {
 interface Life {
   readonly callbacks: LogCallbacks;
   log: LogWriter | null;
-  /** It knows what it is to know, and was told so. */
+  /** Whether recovery is complete and `opened` has been called. */
   isOpen: boolean;
-  /** What the log says of what is on disk. */
+  /** The last position that the log has reported as durable. */
   durableSeq: number;
   isReporting: boolean;
   hasFailed: boolean;
 }
 
 /**
- * The real log, on a disk that forgets what was not synced. It keeps a list of what was handed over, so that after each
- * opening it can tell: what was promised is there, whole batches only, and nothing else.
+ * Runs the real log on a simulated disk that loses unsynced data. It records every write, and checks after each opening
+ * that the log holds all acknowledged writes, only whole batches, and nothing else.
  */
 export class RealLog implements DurableLog {
   readonly #around: RealLogs;
@@ -49,12 +49,12 @@ export class RealLog implements DurableLog {
   readonly #start: SimBase;
   readonly #disk = new SimulatedDisk();
   readonly #behaviour: DiskBehaviour;
-  /** What was promised: every write up to this position. */
+  /** The state after all acknowledged writes, which end at `#promisedSeq`. */
   readonly #promised: FoldedLog;
   #promisedSeq = 0;
-  /** The last of these that had anything in it: one without is a barrier, and leaves nothing on the disk. */
+  /** The last acknowledged write that had content. An empty write is only a barrier and leaves nothing on disk. */
   #promisedContentSeq = 0;
-  /** Handed over after that, in order. */
+  /** The writes that are queued but not yet acknowledged, in order. */
   #pending: LogWrite[] = [];
   #lastEpoch = 0;
   #life: Life | null = null;
@@ -124,7 +124,7 @@ export class RealLog implements DurableLog {
     if (life === null || life.log === null || life.hasFailed) return;
     this.#around.context.isUnsettled = true;
     const seq = this.#submit(life, life.log, write);
-    // The process has not heard yet that its log has failed.
+    // The log has failed, but the process has not been notified yet.
     if (seq === null) return;
     this.#pending.push(write);
     const expected = this.#promisedSeq + this.#pending.length;
@@ -149,7 +149,7 @@ export class RealLog implements DurableLog {
     else this.#behaviour.powerLoss();
   }
 
-  /** Null when the log has failed. */
+  /** Returns the write's position, or null if the log has failed. */
   #submit(life: Life, log: LogWriter, write: LogWrite): number | null {
     const { frames, group } = this.#around;
     const { base, entries, hardState } = write;
@@ -189,7 +189,7 @@ export class RealLog implements DurableLog {
     });
   }
 
-  /** The next `count` writes count as promised from now on. */
+  /** Marks the next `count` writes as acknowledged. */
   #fold(count: number): LogWrite[] {
     const done = this.#pending.splice(0, count);
     for (const write of done) {
@@ -207,7 +207,7 @@ export class RealLog implements DurableLog {
     this.#later(life, 0, () => life.callbacks.failed("kill"));
   }
 
-  /** Reads the whole log, and judges it. */
+  /** Reads the whole recovered log and checks it. */
   async #opened(life: Life, log: LogWriter): Promise<void> {
     if (life !== this.#life) return;
     const { context, frames, group } = this.#around;
@@ -247,7 +247,7 @@ export class RealLog implements DurableLog {
     if (found !== null) context.count("entriesRead", found.entries.lastIndex - found.entries.baseIndex);
     life.log = log;
     if (found !== null) this.#later(life, 0, () => this.#ready(life, found));
-    // What a new group begins with is the first thing that its log must keep.
+    // The log is new, so its first write stores the group's initial state.
     else this.append(beginning(this.#start, this.#promised));
   }
 
@@ -275,13 +275,13 @@ export class RealLog implements DurableLog {
       this.#around.context.broke(new SimulationFailure(what, details));
       return;
     }
-    // Somebody puts it right, and starts it again.
+    // The damage was correctly rejected. Repair it, as an operator would, and restart the process.
     this.#around.context.count("refusals");
     this.#mend();
     this.#fail(life);
   }
 
-  /** Damages the log before it is opened, now and then. */
+  /** Sometimes damages the log before it is opened. */
   #plant(): void {
     for (const [fault, plant] of Object.entries(PLANTS) as [DiskFault, (typeof PLANTS)["bitFlip"]][]) {
       if (this.#damage !== null || !this.#random.chance(this.#behaviour.now(fault))) continue;
@@ -324,7 +324,7 @@ export class RealLog implements DurableLog {
     else if (event.kind === "segment-started" && isAtWork) context.count("rotations");
   }
 
-  /** Calls `run` unless the process is gone by then. Returns what calls that off. */
+  /** Calls `run` after the delay unless the process has crashed. Returns a function that cancels the call. */
   #later(life: Life, delayMicros: number, run: () => void): () => void {
     const { context } = this.#around;
     let isDue = true;

@@ -10,17 +10,17 @@ import type { SegmentOnDisk } from "./wal-layout.js";
 export interface Expectation {
   readonly group: GroupId;
   readonly frames: EntryFrames;
-  /** What must be found, exactly. */
+  /** The exact state that the log must contain. */
   readonly promised: Recovered;
-  /** As the disk shows them now. */
+  /** The segments currently on the disk. */
   readonly segments: readonly SegmentOnDisk[];
-  /** How much is read at a time. */
+  /** The size limit of each read. */
   readonly maxBytes: number;
 }
 
 /**
- * Reads all that a log that was just opened knows of a group, and compares it with what was promised, down to the bytes
- * of the entries. What is returned is made of what was read. Null when the log does not know the group.
+ * Reads a group's entire state from a newly opened log, and compares it byte for byte with the acknowledged writes.
+ * Returns the state that was read, or null if the log does not know the group.
  */
 export async function readRecovered(log: LogWriter, expectation: Expectation): Promise<Recovered | null> {
   const { group, promised } = expectation;
@@ -76,7 +76,7 @@ async function readEntries(log: LogWriter, expectation: Expectation): Promise<Si
   return entries;
 }
 
-/** What the core starts from. */
+/** Checks the entry metadata that the core is started with. */
 function checkShapes(
   log: LogWriter,
   entries: readonly SimEntry[],
@@ -103,12 +103,12 @@ function checkShapes(
   check(isWhole, "the shape of the log is that of its entries (W8)", () => JSON.stringify(shapes?.runs));
 }
 
-/** Right from opening on, before any append (W8). */
+/** Checks that the statistics are correct immediately after opening, before any append (W8). */
 function checkStats(log: LogWriter, { promised, group, segments }: Expectation): void {
   const stats = log.stats();
   const found = stats.groups.find((of) => of.group === group);
   const { baseIndex, lastIndex } = promised.entries;
-  // One that is prepared holds nothing yet, and does not count.
+  // A preallocated segment is still empty, and is not counted.
   const used = segments.filter(({ end }) => end > SEGMENT_HEADER_BYTES);
   const bytes = used.reduce((sum, { end }) => sum + end, 0);
   const isRight =

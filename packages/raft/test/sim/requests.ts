@@ -4,7 +4,7 @@ import type { Command, SimEntry } from "./entry.js";
 import { SimulationFailure } from "./failure.js";
 import type { Machine, Result } from "./machine.js";
 
-/** What a server tells a client. `refused`: certainly without effect. */
+/** A server's answer to a client. `refused` guarantees that the request had no effect. */
 export type Answer =
   | { readonly kind: "written"; readonly result: Result }
   | { readonly kind: "value"; readonly value: number | null }
@@ -17,13 +17,13 @@ export type Request =
 interface WaitingRead {
   readonly key: string;
   readonly answer: (answer: Answer) => void;
-  /** What was committed somewhere when the read was asked: it must see all of that. */
+  /** The global commit index when the read arrived. The read must see everything up to this index. */
   readonly committedBefore: number;
-  /** Null: not granted yet. */
+  /** Null until the core grants the read. */
   grant: ReadGrant | null;
 }
 
-/** The clients' requests that one life of a server has not answered yet. */
+/** The client requests that one process has not answered yet. */
 export class Requests {
   readonly #context: Context;
   readonly #proposed = new Map<Command, (answer: Answer) => void>();
@@ -36,7 +36,7 @@ export class Requests {
     this.#context = context;
   }
 
-  /** What the core is to be told of it. */
+  /** Registers a request, and returns the event to pass to the core. */
   take(request: Request, committedBefore: number): RaftEvent<Command> {
     if (request.kind === "write") {
       this.#proposed.set(request.command, request.answer);
@@ -67,7 +67,7 @@ export class Requests {
     if (waiting === undefined) return;
     this.#appended.delete(entry.index);
     for (const { term, command } of waiting) {
-      // Another entry took the place: this attempt can have no effect any more.
+      // If another entry was committed at this index, this attempt can never take effect.
       if (term !== entry.term || result === null) this.#answer(command, { kind: "refused", leader: null });
       else this.#answer(command, { kind: "written", result });
     }
@@ -99,8 +99,8 @@ export class Requests {
   }
 
   /**
-   * Answers what may be answered by now. `mayAnswer` is asked after the value was read (R19).
-   * @returns what was not, and is to be asked for again.
+   * Answers the granted reads whose index has been applied. `mayAnswer` is called after the value is read (R19).
+   * @returns events that retry the reads which `mayAnswer` rejected.
    */
   answerReads(machine: Machine, mayAnswer: (grant: ReadGrant) => boolean): RaftEvent<Command>[] {
     const again: RaftEvent<Command>[] = [];

@@ -1,11 +1,11 @@
 interface Scheduled {
   readonly at: number;
-  /** Breaks ties: first scheduled, first run. */
+  /** Breaks ties, so that events with the same time run in the order they were scheduled. */
   readonly order: number;
   readonly run: () => void;
 }
 
-/** Virtual time in microseconds, and what is to happen when: a binary heap. */
+/** Keeps virtual time in microseconds, and a binary heap of scheduled events. */
 export class Scheduler {
   readonly #heap: Scheduled[] = [];
   #order = 0;
@@ -31,7 +31,7 @@ export class Scheduler {
     heap[at] = item;
   }
 
-  /** Runs what comes next. Returns false when nothing is left. */
+  /** Runs the next event. Returns false if there is none. */
   runNext(): boolean {
     const heap = this.#heap;
     const first = heap[0];

@@ -22,33 +22,33 @@ interface Arrived {
   readonly entries: readonly SimEntry[];
 }
 
-/** `gone`: for good, its disk wiped; it never comes back under this name (R25). */
+/** A `gone` server has been wiped, and never returns under the same name (R25). */
 export type Life = "down" | "opening" | "up" | "gone";
 
-/** What all servers of a run share. */
+/** The services shared by all servers of a run. */
 export interface Surroundings {
   readonly context: Context;
   readonly module: CoreModule;
   readonly observer: Observer;
   readonly send: (packet: Packet) => void;
-  /** An empty disk with a log on it that begins at `start`. */
+  /** Creates an empty disk with a log whose base is `start`. */
   readonly createLog: (name: string, start: SimBase, observe: FoldObserver) => DurableLog;
-  /** The process died by itself; somebody is to start it again. */
+  /** Schedules the restart of a process that crashed by itself. */
   readonly restart: (server: SimServer) => void;
 }
 
 const NO_ENTRIES: readonly SimEntry[] = [];
 
 /**
- * One process with its disk: the shell around a core, as its contract wants it. What arrives during one turn of its
- * event loop is stepped together, then one Ready is taken.
+ * One server's process and disk. It is the shell that drives a core according to the core's contract: all events that
+ * arrive in one event-loop turn are stepped, and then one Ready is taken.
  */
 export class SimServer {
   readonly number: number;
   readonly id: ServerId;
-  /** It votes and logs, and has no state machine (R24). */
+  /** A witness votes and keeps a log, but has no state machine (R24). */
   readonly isWitness: boolean;
-  /** 10 campaigns first; each step below waits one election timeout longer. */
+  /** Priority 10 campaigns first, and each lower level waits one more election timeout. */
   readonly priority: number;
   readonly log: DurableLog;
   readonly store: Store;
@@ -62,7 +62,7 @@ export class SimServer {
 
   readonly #around: Surroundings;
   readonly #random: Random;
-  /** This clock's rate against true time, and what it showed at the beginning. */
+  /** The speed of this server's clock relative to virtual time. */
   readonly #rate: number;
   readonly #clockOffset: number;
   readonly #bodies: Bodies;
@@ -104,12 +104,12 @@ export class SimServer {
     return this.log.durable;
   }
 
-  /** Its monotonic clock, in whole microseconds. */
+  /** The server's monotonic clock, in whole microseconds. */
   get clockMicros(): number {
     return 1 + this.#clockOffset + Math.floor(this.#around.context.now * this.#rate);
   }
 
-  /** Starts the process: it opens its log, and then runs. */
+  /** Starts the process, which opens its log and then runs the core. */
   start(): void {
     this.life = "opening";
     this.bootEpoch += 1;
@@ -120,7 +120,7 @@ export class SimServer {
     });
   }
 
-  /** The end of the process, at any moment. */
+  /** Crashes the process, discarding all volatile state. */
   crash(kind: "kill" | "powerLoss"): void {
     this.log.crash(kind);
     this.bootEpoch += 1;
@@ -139,7 +139,7 @@ export class SimServer {
     this.#around.observer.crashed(this);
   }
 
-  /** Wiped: whoever comes in its place has another name (R25). */
+  /** Wipes the server permanently. Any replacement must have a different name (R25). */
   retire(): void {
     if (this.life !== "down") this.crash("powerLoss");
     this.life = "gone";
@@ -152,7 +152,7 @@ export class SimServer {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
-    // Timers that fell due while a process stood still fire once, or one after the other.
+    // The ticks missed during the pause are delivered either as a single tick or as a burst.
     const ticks = this.#around.context.parameters.tickBursts
       ? this.#missedTicks
       : Math.min(1, this.#missedTicks);
@@ -167,7 +167,7 @@ export class SimServer {
     this.arrive({ kind: "storeDamaged" });
   }
 
-  /** A leader's snapshot is about to be made live. */
+  /** Whether a snapshot from the leader is waiting to be installed. */
   get isInstalling(): boolean {
     return this.#applying?.isInstalling === true;
   }
@@ -195,14 +195,14 @@ export class SimServer {
     }
   }
 
-  /** Something happened that the core is to be told of, in the next turn. */
+  /** Queues an event for the core's next turn. */
   arrive(event: RaftEvent<Command>, entries: readonly SimEntry[] = NO_ENTRIES): void {
     if (this.core === null) return;
     this.#inbox.push({ event, entries });
     if (!this.isPaused) this.#scheduleTurn();
   }
 
-  /** What an operator asked for and the core was not told yet. */
+  /** Drops the operator commands that the core has not seen yet. */
   forgetCommands(): void {
     this.#inbox = this.#inbox.filter(
       ({ event: { kind } }) =>
@@ -319,7 +319,7 @@ export class SimServer {
     }
     const { isIdle } = core;
     const ready = core.ready();
-    // A shell may leave such a turn out.
+    // A shell may skip `ready()` when the core is idle, so an idle core must have no Ready.
     if (isIdle && ready !== null) throw new Error(`${this.id} was idle, and had something to do`);
     if (ready !== null) this.#carryOut(ready);
     this.#bodies.clear();
@@ -343,7 +343,7 @@ export class SimServer {
     for (const appended of ready.appended) this.#bodies.appended(appended, this.#requests);
     const placed = write === null ? null : this.#bodies.place(write, this.memory);
     observer.readied(this, ready);
-    // In any order, and the end may come in between.
+    // The write and the sends may happen in either order, and the process may crash between them.
     const writeFirst = this.#random.chance(0.5);
     if (writeFirst && placed !== null) this.log.append(placed);
     for (const message of ready.sendNow) this.#post(message);

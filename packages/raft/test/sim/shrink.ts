@@ -6,7 +6,7 @@ import type { Overrides, Parameters } from "./parameters.js";
 import { simulate } from "./simulation.js";
 import type { Outcome } from "./simulation.js";
 
-/** Runs that shrinking may take. */
+/** The maximum number of runs spent on shrinking. */
 const RUNS_MAX = 150;
 
 export interface Shrunk {
@@ -16,7 +16,7 @@ export interface Shrunk {
   readonly runs: number;
 }
 
-/** Takes away from a failing run what it does not need: kinds of fault, servers, clients, actions, steps. */
+/** Minimizes a failing run by removing kinds of fault, servers, clients, actions and steps. */
 export async function shrink(module: CoreModule, failing: Outcome, overrides: Overrides): Promise<Shrunk> {
   const what = failing.failure?.what;
   let best = overrides;
@@ -26,7 +26,7 @@ export async function shrink(module: CoreModule, failing: Outcome, overrides: Ov
     if (runs >= RUNS_MAX) return false;
     runs += 1;
     const result = await simulate(module, failing.seed, candidate);
-    // Taking a fault away can make a run longer before it fails: that is no smaller one.
+    // Removing a fault can delay the failure, and a longer run is not an improvement.
     if (result.failure?.what !== what || result.steps > outcome.steps) return false;
     best = candidate;
     outcome = result;
@@ -54,7 +54,7 @@ export async function shrink(module: CoreModule, failing: Outcome, overrides: Ov
   return { overrides: best, outcome, parameters: parameters(), runs };
 }
 
-/** Halving: what fails with few may not fail with more, so this finds a small number, not always the smallest. */
+/** Searches by bisection. Failure is not monotonic in the count, so the result is small but not always minimal. */
 async function fewest(most: number, fails: (count: number) => Promise<boolean>): Promise<void> {
   let low = 0;
   let high = most;

@@ -21,7 +21,7 @@ import type { Mutant } from "./mutants/mutant.js";
 import { runMutants } from "./mutants/run.js";
 import { MUTANTS } from "./mutants/table.js";
 
-/** Mutants that fall to the first seeds: one look at each kind of check. */
+/** Mutants that the first few seeds kill, each through a different check. */
 const SHORT_LIST = ["R1 ack before fsync", "R9 old entries counted", "R19 lease without a margin"];
 
 describe("the simulator", () => {
@@ -98,7 +98,7 @@ describe("a mutant of the core", () => {
 
   it("is there for every rule of the core", () => {
     const rules = new Set(MUTANTS.map(({ rule }) => rule));
-    // R25 is about directories, which the core has none of.
+    // R25 is about data directories, which the core does not have.
     for (let rule = 1; rule <= 24; rule += 1) expect([...rules]).to.include(`R${rule}`);
     expect([...rules]).to.include("R26");
     expect(new Set(MUTANTS.map(({ name }) => name)).size).to.equal(MUTANTS.length);

@@ -12,21 +12,21 @@ import { drawParameters } from "./parameters.js";
 import type { Overrides } from "./parameters.js";
 
 export interface Failure {
-  /** The rule that was broken; the same for the same bug. */
+  /** The rule that was violated. The same bug always gives the same text. */
   readonly what: string;
   readonly message: string;
-  /** Where the core or the simulator stood, for an exception. */
+  /** The stack trace if the failure was an exception. */
   readonly stack: string;
 }
 
-/** What came of one seed. Plain data: it travels between threads. */
+/** The result of one seed. It is plain data so that it can be passed between threads. */
 export interface Outcome {
   readonly seed: number;
   readonly failure: Failure | null;
   readonly trace: string;
   readonly steps: number;
   readonly virtualMicros: number;
-  /** How long the liveness phase took, in election timeouts; 0 when it was not reached. */
+  /** The duration of the liveness phase in election timeouts, or 0 if it did not complete. */
   readonly livenessTimeouts: number;
   readonly counts: Readonly<Partial<Record<Counted, number>>>;
   readonly marks: Readonly<Partial<Record<Mark, number>>>;
@@ -34,7 +34,7 @@ export interface Outcome {
 
 const CRASHES_MAX = 1_000;
 
-/** Runs one seed: harm, then healing, then the history's judgement. Everything follows from the arguments. */
+/** Runs one seed deterministically: the fault phase, the liveness phase, and the linearizability check. */
 export async function simulate(module: CoreModule, seed: number, overrides: Overrides): Promise<Outcome> {
   const cluster = new Cluster(module, drawParameters(seed, overrides));
   const { context } = cluster;
@@ -66,7 +66,7 @@ export async function simulate(module: CoreModule, seed: number, overrides: Over
   };
 }
 
-/** Over the real log an opening takes long. Where power is lost faster than that, nothing but openings would ever be seen. */
+/** Ends the fault phase if power losses come faster than the real log can open, since no steps would ever run. */
 function isCrashedEnough({ counts, parameters }: Context): boolean {
   return parameters.disk !== null && (counts.get("crashes") ?? 0) >= CRASHES_MAX;
 }

@@ -12,28 +12,28 @@ interface Incoming {
   readonly chunks: Set<number>;
 }
 
-/** What one life of a server needs of the server around it. */
+/** The server's services for `Snapshots`. */
 export interface SnapshotHost {
   readonly id: ServerId;
   readonly bootEpoch: number;
   readonly send: (packet: Packet) => void;
   readonly step: (event: RaftEvent<Command>) => void;
   readonly isExpected: (from: ServerId, term: number) => boolean;
-  /** The core takes chunks of this snapshot in. */
+  /** Called when the core accepts a chunk of this snapshot. */
   readonly expected: (from: ServerId, term: number) => void;
-  /** Whether this life still is. */
+  /** Returns false once this process has crashed. */
   readonly isAlive: () => boolean;
-  /** The disk keeps the data beside the live store. */
+  /** Stores a received snapshot durably, next to the live store. */
   readonly keep: (snapshot: Snapshot) => void;
 }
 
-/** Both ends of the snapshots of one life of a server: data goes in chunks beside the core's messages (R23). */
+/** Sends and receives one process's snapshots. The data travels in chunks, separately from Raft messages (R23). */
 export class Snapshots {
   readonly #context: Context;
   readonly #random: Random;
   readonly #host: SnapshotHost;
   #transfers: number;
-  /** Snapshots on their way out, by number; each is reported once. */
+  /** The outgoing transfers by number. Each is reported to the core exactly once. */
   readonly #sending = new Map<number, ServerId>();
   #incoming: Incoming | null = null;
 
@@ -41,11 +41,11 @@ export class Snapshots {
     this.#context = context;
     this.#random = random;
     this.#host = host;
-    // Numbers of different lives differ, so that a late report is taken for what it is.
+    // Each boot uses its own range of numbers, so a late report cannot match a new transfer.
     this.#transfers = host.bootEpoch * 100_000;
   }
 
-  /** The core announced a snapshot to `to`: sends the newest there is. */
+  /** Sends the newest snapshot after the core has announced one to `to`. */
   begin(to: ServerId, term: Term, wanted: LogBase, snapshot: Snapshot): void {
     const { parameters } = this.#context;
     if (snapshot.base.index < wanted.index) {
@@ -103,7 +103,7 @@ export class Snapshots {
     incoming.chunks.add(chunk);
     if (incoming.chunks.size < chunks) return;
     this.#incoming = null;
-    // Complete: it is verified and made durable beside the live store before the core hears of it.
+    // The complete snapshot is verified and made durable before the core is notified.
     this.#after(this.#random.magnitude(1, 4) * this.#context.parameters.diskMicros, () => {
       this.#host.keep(snapshot);
       this.#host.step({ kind: "snapshotReceived", from, term: term as Term, base: snapshot.base });

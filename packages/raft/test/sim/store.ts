@@ -1,9 +1,9 @@
 import { SimulationFailure } from "./failure.js";
 import type { Snapshot } from "./packet.js";
 
-/** What a server keeps durably beside its log: the checkpoint, and snapshots whose data arrived (S2, S10). */
+/** A server's durable state apart from its log: the checkpoint and any received snapshots (S2, S10). */
 export class Store {
-  /** Nothing is applied to it or read from it, also after a restart (S12). */
+  /** A damaged store is neither written nor read, even after a restart (S12). */
   isDamaged = false;
   #checkpoint: Snapshot;
   readonly #kept = new Map<number, Snapshot>();
@@ -24,12 +24,12 @@ export class Store {
     this.#kept.set(snapshot.base.index, snapshot);
   }
 
-  /** The hash over what a received snapshot covers. */
+  /** Returns the chain hash of the received snapshot at `index`, or null. */
   keptChain(index: number): number | null {
     return this.#kept.get(index)?.chain ?? null;
   }
 
-  /** Makes received data the checkpoint. The log that begins behind it is on disk by now. */
+  /** Makes a received snapshot the checkpoint. The log's matching base must already be on disk. */
   install(index: number): Snapshot {
     const snapshot = this.#kept.get(index);
     if (snapshot === undefined) {
@@ -48,7 +48,7 @@ export class Store {
     this.isDamaged = false;
   }
 
-  /** After a crash: the log says whether an installation had begun; if so it is completed (S10). */
+  /** After a crash, completes an installation if the log's base shows that one had begun (S10). */
   recover(baseIndex: number): void {
     if (baseIndex > this.#checkpoint.base.index) this.install(baseIndex);
     else this.#kept.clear();

@@ -7,22 +7,22 @@ import { MARK_NAMES, MARKS } from "./marks.js";
 import type { Mark } from "./marks.js";
 import type { Outcome } from "./simulation.js";
 
-/** From this many seeds on, every mark and every kind of fault must have come. */
+/** A run with at least this many seeds must reach every mark and every kind of fault. */
 export const SEEDS_FOR_COVERAGE = 2_000;
 const FAULTS_MIN = 1_000;
-/** Over the real log: from this many seeds on, every kind of fault, and what comes of it, must have come so often. */
+/** On the real log, a run with this many seeds must reach every fault and tally `DISK_FAULTS_MIN` times. */
 export const SEEDS_FOR_DISK_COVERAGE = 1_000;
 const DISK_FAULTS_MIN = 100;
 
 interface MarkReached {
-  /** Seeds that reached it. */
+  /** The number of seeds that reached the mark. */
   seeds: number;
   times: number;
-  /** The smallest seed that reaches it. */
+  /** The lowest seed that reached the mark. */
   first: number;
 }
 
-/** What a run over many seeds comes to. */
+/** The aggregated results of many seeds. */
 export class Summary {
   seeds = 0;
   steps = 0;
@@ -65,7 +65,7 @@ export class Summary {
     return names.filter((name) => (this.counts.get(name) ?? 0) < this.#faultsMin);
   }
 
-  /** A run this long that did not come by everything has not shown what it should. */
+  /** Whether the run is long enough for missing coverage to count as a failure. */
   get isCoverageDue(): boolean {
     return this.seeds >= (this.#isOverRealLog ? SEEDS_FOR_DISK_COVERAGE : SEEDS_FOR_COVERAGE);
   }
@@ -82,7 +82,7 @@ export class Summary {
     return this.#isOverRealLog ? DISK_FAULTS_MIN : FAULTS_MIN;
   }
 
-  /** Everything, one line each, for people. */
+  /** Returns the lines of the human-readable report. */
   lines(seconds: number): string[] {
     const count = (what: Counted): string => number(this.counts.get(what) ?? 0);
     const hours = this.virtualMicros / 3.6e9;
@@ -114,10 +114,10 @@ export class Summary {
     return lines;
   }
 
-  /** What is missing, one line each. */
+  /** Returns one line for each gap in coverage. */
   complaints(): string[] {
     const lines: string[] = [];
-    // The marks are the core's, and a run over the real log is too short to come by all of them.
+    // A run on the real log is too short to reach all of the core's marks.
     if (!this.#isOverRealLog)
       for (const mark of this.marksMissed) lines.push(`mark not reached: ${mark}: ${MARKS[mark]}`);
     for (const fault of this.faultsMissed) {

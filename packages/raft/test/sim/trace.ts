@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 
 const BUFFERED = 4096;
 
-/** A hash over everything that happened, in order. Equal traces mean equal runs, bit for bit. */
+/** A running hash of all events. Two runs with the same trace behaved identically. */
 export class Trace {
   readonly #hash = createHash("sha256");
   readonly #buffer = new Float64Array(BUFFERED);
@@ -14,7 +14,7 @@ export class Trace {
     if (this.#used === BUFFERED) this.#flush();
   }
 
-  /** 64 hex digits. Ends the trace. */
+  /** Finishes the trace, and returns it as 64 hex digits. */
   digest(): string {
     this.#flush();
     return this.#hash.digest("hex");

@@ -1,6 +1,6 @@
 /**
- * Seeds and their traces. When one differs, the behaviour of the core or of the simulator has changed: if that was
- * meant, `npm run sim -- --seeds 20 --traces` prints what belongs here.
+ * The expected trace of each seed. A mismatch means that the core or the simulator behaves differently. If that is
+ * intended, regenerate this list with `npm run sim -- --seeds 20 --traces`.
  */
 export const TRACES: readonly (readonly [seed: number, trace: string])[] = [
   [1, "82ef1aa3bfd847b4a6a77f789fc732a0bd6ee8e4b97dd055991c17a5c7d07d5a"],

@@ -1,6 +1,6 @@
 import type { SimulatedDisk } from "../wal/simulated-disk.js";
 
-/** The log's format as docs/internals/wal-format.md has it, as far as damage is done to it here. */
+/** These constants follow docs/internals/wal-format.md, and cover only what is needed to plant damage. */
 export const SEGMENT_HEADER_BYTES = 512;
 const BATCH_HEADER_BYTES = 48;
 const BATCH_MAGIC = 0x42415752;
@@ -12,18 +12,18 @@ export interface BatchOnDisk {
   readonly lastSeq: number;
 }
 
-/** A segment as far as its batches have headers that look whole; they need not be. */
+/** A segment, parsed up to the last plausible batch header. Checksums are not verified. */
 export interface SegmentOnDisk {
   readonly path: string;
   readonly number: number;
   readonly epoch: number;
   readonly bytes: Buffer;
   readonly batches: readonly BatchOnDisk[];
-  /** Behind the last of these. */
+  /** The offset just after the last batch. */
   readonly end: number;
 }
 
-/** By number. */
+/** Returns the segments in order of their numbers. */
 export function segmentsOn(disk: SimulatedDisk): SegmentOnDisk[] {
   return disk
     .files()

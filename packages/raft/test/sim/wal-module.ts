@@ -5,19 +5,19 @@ import type { encodeHardState } from "../../dist/wal/record.js";
 export type { Frame } from "raft-ts";
 export type EncodeFrame = typeof encodeFrame;
 
-/** The log under test: the real one, or a copy that was broken on purpose. */
+/** The log under test, which is the real one or a mutant. */
 export interface WalModule {
   readonly LogWriter: typeof LogWriter;
   readonly encodeFrame: EncodeFrame;
-  /** To write by hand what the log must not take for its own. */
+  /** The encoders are used to forge batches that the log must ignore. */
   readonly BatchEncoder: typeof BatchEncoder;
   readonly encodeHardState: typeof encodeHardState;
 }
 
-/** Where the real one is compiled to, seen from `dist-test/sim`. */
+/** The URL of the real compiled log, resolved from `dist-test/sim`. */
 export const REAL_WAL = new URL("../../dist/", import.meta.url).href;
 
-/** `folder` is the URL of what `src` is compiled to, with a slash at its end. */
+/** `folder` is the URL of the compiled sources, with a trailing slash. */
 export async function loadWal(folder: string): Promise<WalModule> {
   const load = async (path: string): Promise<object> => (await import(new URL(path, folder).href)) as object;
   const [writer, frame, encoder, record] = await Promise.all(

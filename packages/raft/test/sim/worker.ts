@@ -3,14 +3,13 @@ import { loadCore } from "./core.js";
 import type { Overrides } from "./parameters.js";
 import { simulate } from "./simulation.js";
 
-/** What a thread is started with. */
 export interface WorkerTask {
   readonly core: string;
   readonly wal: string;
   readonly overrides: Overrides;
 }
 
-/** One thread of a pool: gets seeds, gives outcomes. */
+/** A worker thread receives seeds and replies with their outcomes. */
 if (parentPort !== null) {
   const port = parentPort;
   const { core, wal, overrides } = workerData as WorkerTask;

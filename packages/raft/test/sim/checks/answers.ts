@@ -4,11 +4,11 @@ import { check } from "../failure.js";
 import { describe } from "./promises.js";
 import type { Observed } from "./observed.js";
 
-/** What has to be answered is, and what an answer or a heartbeat says is within bounds (R2, R3, R10, R14). */
+/** Checks that requests are answered, and that responses and heartbeats stay within bounds (R2, R3, R10, R14). */
 export class AnswerChecks {
   #owed: ServerId[] = [];
   #before: RaftStatus | null = null;
-  /** Proposed in this turn, and nothing was uncommitted before nor afterwards. */
+  /** The commands proposed in this turn while no bytes were uncommitted. */
   readonly #unhindered = new Set<Command>();
 
   turnBegins(status: RaftStatus): void {
@@ -18,7 +18,7 @@ export class AnswerChecks {
     this.#unhindered.clear();
   }
 
-  /** By asker and prevLogIndex: the term that was asked for there, of the running turn. */
+  /** The prevLogTerm of each append in this turn, by sender and prevLogIndex. */
   readonly #asked = new Map<string, number>();
 
   stepped(server: Observed, event: RaftEvent<Command>, before: RaftStatus, after: RaftStatus): void {
@@ -88,14 +88,14 @@ export class AnswerChecks {
         before.leader === after.leader &&
         before.electionElapsedTicks === after.electionElapsedTicks &&
         before.electionTimeoutTicks === after.electionTimeoutTicks &&
-        // The first step of a life sets it, whatever the event (R8).
+        // The first step after a restart sets the promise, whatever the event is (R8).
         (before.promisedUntilMicros === 0 || before.promisedUntilMicros === after.promisedUntilMicros),
       "a pre-vote request changes nothing at the receiver (R2)",
       () => `${server.id} was asked ${JSON.stringify(message)}`,
     );
   }
 
-  /** The last place at which the logs may agree: its term is none that the leader cannot have there (R13). */
+  /** Checks that a rejection's hint does not name a term above the leader's prevLogTerm (R13). */
   #hints(server: Observed, message: Extract<Message, { kind: "appendResponse" }>): void {
     const prevLogTerm = this.#asked.get(`${message.to} ${message.prevLogIndex}`);
     check(

@@ -2,7 +2,7 @@ import type { SimEntry } from "../entry.js";
 import { check } from "../failure.js";
 import type { Observed } from "./observed.js";
 
-/** Every server that has applied an index is in the same state there, and a session's write takes effect at one index only. */
+/** Checks that all servers have the same state at each index, and that a session's write takes effect only once. */
 export class AppliedChecks {
   readonly #hashes: number[] = [];
   readonly #effects = new Map<string, number>();

@@ -6,15 +6,15 @@ import { check } from "../failure.js";
 import type { Marks } from "../marks.js";
 import type { Observed } from "./observed.js";
 
-/** What is committed, as the whole group's truth: nobody may ever differ from it, nor lose it. */
+/** Tracks the group's committed log, and checks that no server contradicts or loses any of it. */
 export class CommittedChecks {
-  /** The hash over the log up to each committed index. */
+  /** The chain hash at each committed index. */
   readonly #chains: number[] = [];
-  /** How far the leader of each term has committed. */
+  /** The highest index committed by each term's leader. */
   readonly #byTerm = new Map<number, number>();
   readonly #servers: ReadonlyMap<ServerId, Observed>;
   readonly #marks: Marks;
-  /** The latest one that is committed. */
+  /** The latest committed configuration. */
   #configuration: Configuration = NO_MEMBERS;
 
   constructor(servers: ReadonlyMap<ServerId, Observed>, marks: Marks) {
@@ -22,7 +22,7 @@ export class CommittedChecks {
     this.#marks = marks;
   }
 
-  /** All logs begin behind this: it counts as committed. */
+  /** Sets the initial base of all logs, which counts as committed. */
   begins({ base, chain }: SimBase): void {
     this.#configuration = base.configuration;
     for (let index = 0; index < base.index; index += 1) this.#chains.push(index === 0 ? 0 : -1);
@@ -41,14 +41,14 @@ export class CommittedChecks {
     return this.#chains[index] ?? null;
   }
 
-  /** How far leaders of terms before `term` have committed. */
+  /** Returns the highest index committed in any term before `term`. */
   lastBefore(term: number): number {
     let last = 0;
     for (const [committedIn, index] of this.#byTerm) if (committedIn < term && index > last) last = index;
     return last;
   }
 
-  /** A leader moved its commit index. */
+  /** Called when a leader has advanced its commit index. */
   byLeader(leader: Observed, before: RaftStatus, after: RaftStatus): void {
     const { commitIndex, currentTerm } = after;
     const where = (): string => `${leader.id} commits ${commitIndex} in term ${currentTerm}`;
@@ -68,7 +68,7 @@ export class CommittedChecks {
       this.#chains.push(leader.memory.chainAt(index) ?? -1);
     }
     this.#byTerm.set(currentTerm, Math.max(this.#byTerm.get(currentTerm) ?? 0, commitIndex));
-    // An earlier term's leader may still be at work, further down.
+    // A leader of an earlier term may still be committing lower indexes.
     if (commitIndex === this.lastIndex) this.#configuration = leader.memory.configurationBelow(commitIndex);
     this.agrees(leader, commitIndex);
     if (leader.core?.termAt((before.commitIndex + 1) as never) !== currentTerm)
@@ -76,7 +76,7 @@ export class CommittedChecks {
     if (after.durableIndex < commitIndex) this.#marks.hit("commitWithoutLeader");
   }
 
-  /** Whoever takes an index for committed holds the very entries that are (state-machine safety, §3.6.3). */
+  /** Checks that the server's log matches the committed log up to `commitIndex` (state machine safety, §3.6.3). */
   agrees(server: Observed, commitIndex: number): void {
     const truth = this.#chains[commitIndex];
     check(
@@ -91,7 +91,7 @@ export class CommittedChecks {
     );
   }
 
-  /** A committed entry that a majority counted on stays there, and what is compacted or installed is committed. */
+  /** Checks that a write's new base is committed, and that the write does not destroy a committed entry. */
   folding(server: Observed, { entries }: Recovered, write: LogWrite): void {
     const { base } = write;
     if (base !== null) {
@@ -105,7 +105,7 @@ export class CommittedChecks {
     const [first] = write.entries;
     if (!isReset && (first === undefined || first.index > entries.lastIndex)) return;
     const from = isReset ? base.base.index + 1 : (first?.index ?? 0);
-    // The longest committed prefix that is on this disk now has to be there afterwards.
+    // Find the longest committed prefix on this disk, which the write should preserve.
     let last = entries.baseIndex;
     const end = Math.min(entries.lastIndex, this.lastIndex);
     if (from - 1 > last && this.#agreesAt(entries, from - 1)) last = from - 1;
@@ -114,8 +114,8 @@ export class CommittedChecks {
     const after = first === undefined ? undefined : write.entries[last - first.index]?.chain;
     const truth = this.#chains[last] ?? -1;
     if (after === truth) return;
-    // Legal only where nobody counted on this copy: a late append of an earlier leader, to a server that has missed the
-    // later ones.
+    // The write may destroy this copy only if a majority of other servers holds the entry. That happens when a late
+    // append from an earlier leader reaches a server that missed the later terms.
     check(
       isOnMajority(this.#configuration, (voter) => voter !== server.id && this.#holds(voter, last, truth)),
       "a committed entry stays on the disks of a majority (R10, R23)",

@@ -5,11 +5,11 @@ import type { Observed } from "./observed.js";
 
 interface Heard {
   leader: ServerId | null;
-  /** Ticks since that leader last spoke. */
+  /** The ticks since the last message from that leader. */
   ticks: number;
 }
 
-/** Nobody disturbs a server that hears its leader, and that leader itself is not kept from winning again (R4). */
+/** Checks that a server with a live leader rejects other candidates, but lets the same leader win again (R4). */
 export class DisturbanceChecks {
   readonly #electionTimeoutTicks: number;
   readonly #heard = new Map<number, Heard>();
@@ -71,7 +71,7 @@ export class DisturbanceChecks {
         }
         return;
       case "preVoteRequest":
-        // Of several of one turn the answers cannot be told apart.
+        // The responses to several requests in one turn cannot be told apart, so they are not checked.
         if (this.#asked.has(message.from)) {
           this.#mustRefuse.delete(message.from);
           this.#mustGrant.delete(message.from);
@@ -117,7 +117,7 @@ export class DisturbanceChecks {
       before.role === "follower" &&
       message.term > before.currentTerm &&
       isUpToDate &&
-      // A promise may have been given to another before (R19).
+      // The server may still be bound by an earlier lease promise to another leader (R19).
       before.promisedUntilMicros <= server.clockMicros &&
       (before.configuration.lease ?? null) === null
     );

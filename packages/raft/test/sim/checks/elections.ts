@@ -4,13 +4,13 @@ import { check, SimulationFailure } from "../failure.js";
 import type { CommittedChecks } from "./committed.js";
 import type { Observed } from "./observed.js";
 
-/** One leader a term, one vote a term (also over restarts), and every leader has all that was committed before. */
+/** Checks election safety, leader completeness, and that a server votes once per term, even across restarts. */
 export class ElectionChecks {
   readonly #committed: CommittedChecks;
   readonly #leaders = new Map<number, ServerId>();
-  /** By server and term: whom it promised its vote, as the others were told. */
+  /** The candidate that each server voted for in each term, as seen in its messages. */
   readonly #votes = new Map<string, ServerId>();
-  /** Terms in which a server began to lead during its running turn. */
+  /** The terms in which the server was elected during the current turn. */
   #electedIn: number[] = [];
   #ledInTurn = false;
   #lastTerm = 0;
@@ -19,7 +19,7 @@ export class ElectionChecks {
     this.#committed = committed;
   }
 
-  /** The latest term in which anybody was elected. */
+  /** The latest term that has had a leader. */
   get lastTerm(): number {
     return this.#lastTerm;
   }
@@ -51,7 +51,7 @@ export class ElectionChecks {
     return true;
   }
 
-  /** Entries of the turn stand in memory by now. */
+  /** Leader completeness is checked here, because the turn's entries are only now in memory. */
   turnEnded(server: Observed): void {
     const { status } = server;
     for (const term of this.#electedIn) {

@@ -7,15 +7,15 @@ import type { Observed } from "./observed.js";
 interface Promised {
   readonly to: ServerId | null;
   readonly untilMicros: number;
-  /** A vote in an earlier term, late on its way from the disk, helps nobody who could harm it. */
+  /** The term of the promise. A delayed vote for this or an earlier term cannot harm the lease. */
   readonly term: number;
 }
 
-/** Leases rest on promises: whoever gave one, or may have before it started, keeps to it (R8, R19). */
+/** Checks that a server keeps its lease promises, including any it may have made before a restart (R8, R19). */
 export class LeaseChecks {
   readonly #elections: ElectionChecks;
   readonly #promised = new Map<number, Promised>();
-  /** Elections that a leader asked for itself; by candidate and term. */
+  /** The elections started by a leadership transfer, by candidate and term. */
   readonly #transfers = new Set<string>();
 
   constructor(elections: ElectionChecks) {
@@ -25,12 +25,12 @@ export class LeaseChecks {
   started(server: Observed, status: RaftStatus): void {
     const lease = status.configuration.lease ?? null;
     if (lease === null) this.#promised.delete(server.number);
-    // It has forgotten whom it heard, and when (R8).
+    // A restarted server does not know which leader it last heard from, or when (R8).
     else
       this.#promised.set(server.number, {
         to: null,
         untilMicros: server.clockMicros + lease.electionTimeoutMicros,
-        // A vote that was given before the start may be given again.
+        // A vote cast before the restart may be repeated.
         term: status.currentTerm,
       });
   }
@@ -90,7 +90,7 @@ export class LeaseChecks {
 
   #keepsPromise(server: Observed, message: Message, candidate: ServerId): void {
     const promised = this.#promised.get(server.number);
-    // Without the lease in its log it knows of no promise; what it gave may be covered by others then.
+    // A server whose log has no lease settings has made no promise, so the lease must rest on other servers.
     if (promised === undefined || promised.to === candidate || message.term <= promised.term) return;
     check(
       server.clockMicros >= promised.untilMicros,

@@ -11,13 +11,13 @@ import { check } from "../failure.js";
 import type { CommittedChecks } from "./committed.js";
 import type { Observed } from "./observed.js";
 
-/** Members, transfers, snapshots and witnesses (R20 to R24). */
+/** Checks the rules for transfers, membership changes, snapshots and witnesses (R20 to R24). */
 export class MemberChecks {
   readonly #find: (id: ServerId) => Observed | null;
   readonly #electionTimeoutTicks: number;
   readonly #promotionLagEntriesMax: number;
   readonly #committed: CommittedChecks;
-  /** Ticks of a leader's transfer so far. */
+  /** The ticks that each leader's current transfer has taken so far. */
   readonly #transferTicks = new Map<number, number>();
 
   constructor(
@@ -72,7 +72,7 @@ export class MemberChecks {
     );
   }
 
-  /** What the core takes for the members is what the log says, as the shell holds it. */
+  /** Checks that the core's configuration matches the log, and that a damaged leader sends no snapshot. */
   turnEnded(server: Observed, status: RaftStatus): void {
     for (const { id, state } of status.isStoreDamaged ? status.progress : []) {
       check(
@@ -89,7 +89,7 @@ export class MemberChecks {
     );
   }
 
-  /** What a leader tells witnesses, and what they then do, goes by what data members have for sure (R24). */
+  /** Checks that a leader lets witnesses compact only entries that all data members have on disk (R24). */
   leaves(server: Observed, message: Message): void {
     if (message.kind === "heartbeatRequest" && message.dataDurableIndex > 0) {
       this.compactable(server, message.dataDurableIndex);
@@ -100,7 +100,7 @@ export class MemberChecks {
     if (index > this.#committed.lastIndex) return;
     const { configuration } = this.#committed;
     const chain = this.#committed.chainAt(index);
-    // Learners get what they lack from a data member; a voter may be left with witnesses alone.
+    // Only voters are checked. A learner catches up from a data member, but a voter may have only witnesses left.
     for (const id of configuration.voters) {
       const other = this.#find(id);
       if (other === null || other.isWitness) continue;
@@ -112,7 +112,7 @@ export class MemberChecks {
     }
   }
 
-  /** Whoever gets a vote may have to be brought up to date by a witness alone, from what that has not compacted. */
+  /** A new voter may have to catch up from a witness, so it must hold everything that a witness may compact. */
   #mayNeedWitness(id: ServerId, { witnesses }: Configuration): void {
     const voter = this.#find(id);
     if (voter === null || voter.isWitness) return;
@@ -137,7 +137,7 @@ export class MemberChecks {
     );
   }
 
-  /** A log that holds what a snapshot covers keeps what it has behind that (R23). */
+  /** Checks that a log that already contains a snapshot's last entry keeps the entries after it (R23). */
   #keepsMatching(server: Observed, event: RaftEvent<Command>, before: RaftStatus, after: RaftStatus): void {
     let index: number;
     if (event.kind === "snapshotReceived") ({ index } = event.base);
@@ -145,7 +145,7 @@ export class MemberChecks {
       ({ index } = event.message.base);
     else return;
     const { memory } = server;
-    // What came earlier in the same turn is not in memory yet.
+    // Entries received earlier in this turn are not in memory yet.
     if (memory.lastIndex !== before.lastIndex || index > before.lastIndex) return;
     const chain = this.#committed.chainAt(index);
     if (chain === null || !memory.holds(index, chain)) return;
@@ -165,7 +165,7 @@ export class MemberChecks {
     );
   }
 
-  /** What the core names as the base at an index is what the log says of it. */
+  /** Checks that the base reported by the core has the configuration that the log has at that index. */
   named(server: Observed, base: LogBase): void {
     const inLog = server.memory.configurationBelow(base.index);
     check(
@@ -178,7 +178,7 @@ export class MemberChecks {
   #transfers(server: Observed, event: RaftEvent<Command>, before: RaftStatus, after: RaftStatus): void {
     const was = before.transfer;
     const is = after.transfer;
-    // A witness that gave one up may begin the next, to the same target, at once.
+    // A witness whose transfer expired may immediately start another one to the same target.
     if (was === null || is === null || was.to !== is.to || is.elapsedTicks < was.elapsedTicks) {
       this.#transferTicks.delete(server.number);
       return;

@@ -13,17 +13,17 @@ import type { LogWrite, Recovered } from "../durable-log.js";
 import type { Command, EntryLog, SimEntry } from "../entry.js";
 import type { Machine } from "../machine.js";
 
-/** What the checks see of a server. */
+/** The view of a server that the checks use. */
 export interface Observed {
   readonly number: number;
   readonly id: ServerId;
   readonly bootEpoch: number;
-  /** As its process holds it; may run ahead of the disk. */
+  /** The in-memory log, which may be ahead of the disk. */
   readonly memory: EntryLog;
-  /** As any power loss would leave it. */
+  /** The state that would survive any power loss. */
   readonly durable: Recovered;
   readonly core: Raft<Command> | null;
-  /** After the last step; null while no process runs. */
+  /** The status after the last step, or null while the process is down. */
   readonly status: RaftStatus | null;
   readonly machine: Machine;
   readonly isWitness: boolean;
@@ -31,7 +31,7 @@ export interface Observed {
   readonly clockMicros: number;
 }
 
-/** The moments at which a server is looked at. */
+/** The hooks through which a server reports to the checks. */
 export interface Observer {
   /** The largest index that is known to be committed anywhere. */
   readonly committedIndex: number;
@@ -39,22 +39,22 @@ export interface Observer {
   crashed(server: Observed): void;
   turnBegins(server: Observed, status: RaftStatus): void;
   stepped(server: Observed, event: RaftEvent<Command>, before: RaftStatus, after: RaftStatus): void;
-  /** A Ready was taken, its entries stand in memory, and nothing has been sent yet. */
+  /** Called after a Ready's entries are placed in memory, and before anything is sent. */
   readied(server: Observed, ready: Ready<Command>): void;
   turnEnded(server: Observed, ready: Ready<Command> | null): void;
   rejected(server: Observed, rejection: Rejection<Command>): void;
   granted(server: Observed, grant: ReadGrant): void;
-  /** A read's value was read, and the core said whether it may be answered. */
+  /** Called after a read's value was fetched. `holds` is whether the core allows it to be returned. */
   answersRead(server: Observed, grant: ReadGrant, holds: boolean): void;
-  /** A witness is told how far it may compact. */
+  /** Called when a witness learns how far it may compact. */
   compactable(server: Observed, index: number): void;
-  /** The core named the base at an index, for a snapshot or a compaction. */
+  /** Called when the core reports the base at an index, for a snapshot or a compaction. */
   named(server: Observed, base: LogBase): void;
-  /** The core takes in chunks of a snapshot that `from` began to send in `term`. */
+  /** Called when the core accepts a chunk of a snapshot that `from` started sending in `term`. */
   expected(server: Observed, from: ServerId, term: number): void;
-  /** A message leaves the process. */
+  /** Called when a message leaves the process. */
   leaves(server: Observed, message: Message): void;
-  /** A write is about to become durable. */
+  /** Called just before a write becomes durable. */
   folding(server: Observed, durable: Recovered, write: LogWrite): void;
   applied(server: Observed, entry: SimEntry, tookEffect: boolean): void;
 }

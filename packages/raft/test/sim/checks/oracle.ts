@@ -49,7 +49,7 @@ const KINDS: readonly RaftEvent["kind"][] = [
 ];
 const ROLES: readonly RaftStatus["role"][] = ["follower", "preCandidate", "candidate", "leader"];
 
-/** Knows more than any server does, and compares what they do with it after every step. */
+/** Has a global view of the cluster, and checks each server against that view after every step. */
 export class Oracle implements Observer {
   readonly #context: Context;
   readonly #committed: CommittedChecks;
@@ -87,7 +87,7 @@ export class Oracle implements Observer {
     return log.chainAt(index) === this.#committed.chainAt(index);
   }
 
-  /** Where the logs of the first servers begin. */
+  /** Sets the initial base of the founding servers' logs. */
   begins(start: SimBase): void {
     this.#committed.begins(start);
   }
@@ -121,7 +121,7 @@ export class Oracle implements Observer {
     const context = this.#context;
     context.count("steps");
     if (this.#elections.stepped(server, before, after)) context.count("elections");
-    // It may step down in the very step in which it commits (§4.2.2).
+    // A leader may step down in the same step in which it commits (§4.2.2).
     const led = before.role === "leader" && before.currentTerm === after.currentTerm;
     if (after.commitIndex > before.commitIndex && (after.role === "leader" || led)) {
       this.#committed.byLeader(server, before, after);
@@ -151,7 +151,7 @@ export class Oracle implements Observer {
 
   turnEnded(server: Observed, ready: Ready<Command> | null): void {
     const { status } = server;
-    // The process may have ended while it carried the Ready out.
+    // The process may have crashed while handling the Ready.
     if (status === null) return;
     this.#elections.turnEnded(server);
     this.#committed.agrees(server, status.commitIndex);

@@ -4,12 +4,12 @@ import { check } from "../failure.js";
 import type { Marks } from "../marks.js";
 import type { Observed } from "./observed.js";
 
-/** Turns in which a heartbeat is answered before a base must have been sent again. */
+/** A leader must resend a lost base within this many turns with an answered heartbeat. */
 const TURNS_UNTIL_REPEATED = 5;
 
-/** A leader finds out where a follower's log agrees with one probe a term, not one an entry (R13). */
+/** Checks that a leader finds the end of a follower's matching log with one probe per term, not per entry (R13). */
 export class ProbeChecks {
-  /** By leader, follower and the follower's life: refusals that moved the probe, since the last success. */
+  /** The rejections that moved the probe since the last success, by leader, term, follower and boot epoch. */
   readonly #refusals = new Map<string, number>();
   readonly #find: (id: ServerId) => Observed | null;
   readonly #marks: Marks;
@@ -19,7 +19,7 @@ export class ProbeChecks {
     this.#marks = marks;
   }
 
-  /** By leader and witness: turns with an answered heartbeat since it was last sent the base. */
+  /** For each leader and witness, the turns with an answered heartbeat since the base was last sent. */
   readonly #waiting = new Map<string, { readonly turns: number; readonly clockMicros: number }>();
 
   leaves(server: Observed, message: Message): void {
@@ -71,14 +71,14 @@ export class ProbeChecks {
     );
   }
 
-  /** The base alone travels in one message, and nobody reports its loss (R24). */
+  /** A witness gets its base in a single message whose loss is never reported, so the leader must resend it (R24). */
   #repeatsBase(server: Observed, peer: ServerId, before: RaftStatus): void {
     if (this.#find(peer)?.isWitness !== true) return;
     if (before.progress.find(({ id }) => id === peer)?.state !== "snapshot") return;
     const key = `${server.id} ${peer} ${before.currentTerm}`;
     const { clockMicros } = server;
     const waiting = this.#waiting.get(key) ?? { turns: 0, clockMicros: 0 };
-    // All that is stepped in one turn is stepped at one time.
+    // All steps of one turn have the same clock value, so this counts each turn once.
     if (waiting.clockMicros === clockMicros) return;
     const turns = waiting.turns + 1;
     this.#waiting.set(key, { turns, clockMicros });
@@ -90,7 +90,7 @@ export class ProbeChecks {
   }
 }
 
-/** The last place at which two logs are the same. */
+/** Returns the last index at which two logs agree. */
 function agreedIndex(left: EntryLog, right: EntryLog): number {
   const base = Math.max(left.baseIndex, right.baseIndex);
   let index = Math.min(left.lastIndex, right.lastIndex);

@@ -4,12 +4,11 @@ import { check } from "../failure.js";
 import type { ElectionChecks } from "./elections.js";
 import type { Observed } from "./observed.js";
 
-/** No message promises what this server's disk does not hold (R1, R15). Only the disk is asked, never the core. */
+/** Checks against the disk that no message promises state that is not yet durable (R1, R15). */
 export class PromiseChecks {
   readonly #elections: ElectionChecks;
-  /** Looks a server up by its id. */
   readonly #find: (id: Message["to"]) => Observed | null;
-  /** The term that a pre-vote's answer was given in; the answer itself does not say. */
+  /** The voter's term when it produced each pre-vote response, which the response itself does not carry. */
   readonly #answeredIn = new WeakMap<Message, number>();
   #termBefore = 0;
 
@@ -27,7 +26,7 @@ export class PromiseChecks {
     for (const message of ready.write?.thenSend ?? []) this.#note(message);
   }
 
-  /** What the core takes for durable is on the disk: the completion of a write says so of that write alone (R15, R16). */
+  /** Checks that everything the core considers durable really is on the disk (R15, R16). */
   turnEnded(server: Observed, status: RaftStatus): void {
     const { entries, hardState } = server.durable;
     const chain = server.memory.chainAt(status.durableIndex);
@@ -54,7 +53,7 @@ export class PromiseChecks {
       case "readIndexRequest":
         return;
       case "preVoteResponse":
-        // A grant echoes the asked term, so it does not tell the voter's own (R2).
+        // A granted pre-vote echoes the requested term rather than the voter's own (R2).
         this.#hasTerm(server, message, this.#answeredIn.get(message) ?? message.term);
         return;
       case "voteRequest":
@@ -96,7 +95,7 @@ export class PromiseChecks {
 
   #hasEntries(server: Observed, message: Extract<Message, { kind: "appendResponse" }>): void {
     const { hardState, entries } = server.durable;
-    // In a later term the entries may have been overwritten, and the leader of this one cannot count them any more.
+    // In a later term the entries may have been overwritten, and the old leader can no longer commit them.
     if (hardState.currentTerm > message.term) return;
     check(
       entries.lastIndex >= message.matchIndex,

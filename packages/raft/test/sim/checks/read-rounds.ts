@@ -2,9 +2,9 @@ import type { Message } from "../../../dist/core/index.js";
 import { check } from "../failure.js";
 import type { Observed } from "./observed.js";
 
-/** A follower's rounds of reads count up for the life of its process: an old answer must never fit a new question (R18). */
+/** Checks that a follower's read rounds never go back within a boot, so an old response cannot match (R18). */
 export class ReadRoundChecks {
-  /** By server: the life, and the newest round in it. */
+  /** Each server's boot epoch and its latest round. */
   readonly #newest = new Map<number, { readonly bootEpoch: number; readonly round: number }>();
 
   leaves(server: Observed, message: Message): void {

@@ -4,25 +4,25 @@ import { check } from "../failure.js";
 import type { Observed } from "./observed.js";
 import { isOnMajority } from "./committed.js";
 
-/** The first, and those that follow soon where nobody won. */
+/** The number of fast campaigns allowed after losing a leader: the first, plus retries if no candidate wins. */
 const FAST_CAMPAIGNS = 4;
 
 interface Timer {
-  /** Its store was damaged at some time of this wait, which is longer then (R26). */
+  /** Whether the store was damaged during this wait, which lengthens the timeout (R26). */
   wasDamaged?: boolean;
-  /** Ticks since something that must restart the election timer. */
+  /** The ticks since the last event that must restart the election timer. */
   sinceRestart: number;
-  /** Ticks since something that may restart it. */
+  /** The ticks since the last event that may restart the election timer. */
   sinceExcuse: number;
-  /** Its leader is lost: so often it may campaign without waiting for an election timeout (R4). */
+  /** The remaining campaigns that may start without a full election timeout, after losing the leader (R4). */
   fastCampaigns: number;
-  /** It has not campaigned since it heard a leader. */
+  /** Whether the server has not campaigned since it last heard from a leader. */
   isFirst: boolean;
-  /** By peer: how many ticks ago it answered this leader. */
+  /** The ticks since each peer last responded to this leader. */
   readonly heard: Map<ServerId, number>;
 }
 
-/** The timers of a server as they look from outside: what restarts them and what does not (R2, R6), and the quorum's (R7). */
+/** Checks from outside which events restart the election timer (R2, R6), and the leader's quorum check (R7). */
 export class TimerChecks {
   readonly #electionTimeoutTicks: number;
   readonly #timers = new Map<number, Timer>();
@@ -46,7 +46,7 @@ export class TimerChecks {
     if (timer === undefined) return;
     if (event.kind === "tick") {
       timer.sinceRestart += 1;
-      // On a slow disk the timer waits for the candidate's own vote, and with a promise given for its end (R1, R19).
+      // The timer is suspended until the candidate's own vote is durable, and during a lease promise (R1, R19).
       const waits = after.role === "candidate" && after.durableTerm !== after.currentTerm;
       if (!waits && after.promisedUntilMicros <= server.clockMicros) timer.sinceExcuse += 1;
     }
@@ -93,7 +93,7 @@ export class TimerChecks {
     if (timer !== undefined && status.role !== "leader") this.#waits(server, timer, status);
   }
 
-  /** A campaign that changes no role shows in its requests only. */
+  /** A repeated campaign does not change the role, so it is visible only in the requests. */
   leaves(server: Observed, message: Message): void {
     if (message.kind !== "preVoteRequest" && message.kind !== "voteRequest") return;
     const timer = this.#timers.get(server.number);
@@ -165,7 +165,7 @@ export class TimerChecks {
   }
 }
 
-/** The first campaign for a lost leader's place: others may follow soon, except with leases (R19). */
+/** After the first campaign to replace a lost leader, fast retries are allowed unless leases are on (R19). */
 function followed(timer: Timer, { configuration }: RaftStatus): void {
   if (timer.isFirst && (configuration.lease ?? null) === null) timer.fastCampaigns = FAST_CAMPAIGNS;
   timer.isFirst = false;

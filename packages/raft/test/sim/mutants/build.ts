@@ -8,10 +8,10 @@ import { REAL_CORE } from "../core.js";
 import { REAL_WAL } from "../wal-module.js";
 import type { Mutant, Target } from "./mutant.js";
 
-/** The repository, seen from `dist-test/sim/mutants`. */
+/** The repository root, resolved from `dist-test/sim/mutants`. */
 export const ROOT = fileURLToPath(new URL("../../../../..", import.meta.url));
 
-/** A mutant that does not apply, or does not compile: the table is out of step with the sources. */
+/** A mutant does not apply or compile, which means that the table is out of date. */
 export class MutantError extends ProgramError {
   override readonly name = "MutantError";
 
@@ -20,15 +20,15 @@ export class MutantError extends ProgramError {
   }
 }
 
-/** A broken copy, ready to run: what it was compiled to, the URL of a core and of a log. */
+/** A compiled mutant, with the URLs of its core and its log. */
 export interface Built {
   readonly core: string;
   readonly wal: string;
-  /** A copy of the package with its compiled tests beside it; null for a copy of the core alone. */
+  /** The folder of the copied package and its compiled tests, or null if only the core was copied. */
   readonly packageFolder: string | null;
 }
 
-/** Which sources are copied, from the root; where in them a mutant's file is; what is visible to them. */
+/** For each target, the package and source folder that contain it. A pure target compiles without Node's types. */
 export const SOURCES: Record<
   Target,
   { readonly package: string; readonly within: string; readonly isPure: boolean }
@@ -39,8 +39,8 @@ export const SOURCES: Record<
 };
 
 /**
- * Copies the sources below `folder`, breaks them, compiles them.
- * @throws {MutantError} the original snippet is not there exactly once, or the result does not compile.
+ * Copies the sources into `folder`, applies the mutation, and compiles them.
+ * @throws {MutantError} if the original text does not occur exactly once, or the result does not compile.
  */
 export async function buildMutant(mutant: Mutant, folder: string): Promise<Built> {
   const { package: path, within, isPure } = SOURCES[mutant.target];
@@ -64,14 +64,14 @@ function breakFile(mutant: Mutant, file: string): void {
   const found = text.split(mutant.original).length - 1;
   if (found !== 1)
     throw new MutantError(`${mutant.name}: its original stands ${found} times in ${mutant.file}, not once`);
-  // A function, so that "$" in the replacement means itself.
+  // The replacement is a function so that "$" in it is not interpreted.
   writeFileSync(
     file,
     text.replace(mutant.original, () => mutant.replacement),
   );
 }
 
-/** Gives the copy of a package the name, the dependencies and the compiled tests of the original. */
+/** Adds the original package's manifest, dependencies and compiled tests to the copy. */
 function furnish(built: string, path: string): void {
   const original = join(ROOT, path);
   cpSync(join(original, "package.json"), join(built, "package.json"));
@@ -92,7 +92,7 @@ function compile(mutant: Mutant, source: string, isPure: boolean): Promise<void>
         composite: false,
         declaration: false,
         declarationMap: false,
-        // What a replacement leaves unused is not what is wrong with it.
+        // A mutation may leave variables unused, which must not fail the build.
         noUnusedLocals: false,
         noUnusedParameters: false,
       },

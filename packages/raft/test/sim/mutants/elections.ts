@@ -1,7 +1,7 @@
 import { mutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-/** Votes and terms: R1 to R8. */
+/** Mutants of the rules for votes and terms (R1 to R8). */
 export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant(
     "R1",

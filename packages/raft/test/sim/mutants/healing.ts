@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.js";
 
 const TESTS = ["core/healing.test.js"];
 
-/** A damaged store (R26). */
+/** Mutants of the rule for damaged stores (R26). */
 export const HEALING_MUTANTS: readonly Mutant[] = [
   mutant(
     "R26",

@@ -2,10 +2,7 @@ import { logMutant, nodeMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 import { RECYCLING_MUTANTS } from "./recycling.js";
 
-/**
- * The log: W1 to W13, the acknowledgement that is gated on it (C8), and its part of R15. All run over the real log, unless
- * a test is named.
- */
+/** Mutants of the log (W1 to W13, C8 and R15). The simulator runs them on the real log, unless they name a test. */
 export const LOG_MUTANTS: readonly Mutant[] = [
   logMutant(
     "W1",

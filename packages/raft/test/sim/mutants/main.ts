@@ -53,7 +53,7 @@ async function main(values: Settings): Promise<boolean> {
 function chosen(mutants: readonly Mutant[], only: readonly string[]): readonly Mutant[] {
   if (only.length === 0) return mutants;
   const found = only.flatMap((text) => {
-    // "R1" means that rule, not R10 as well.
+    // A rule name must match exactly, so that "R1" does not also select R10.
     const named = mutants.filter(({ name, rule }) =>
       /^[A-Z]\d+$/.test(text) ? rule === text : name.includes(text),
     );
@@ -64,7 +64,7 @@ function chosen(mutants: readonly Mutant[], only: readonly string[]): readonly M
   return mutants.filter((mutant) => found.includes(mutant));
 }
 
-/** As Markdown, a row for each mutant. */
+/** Returns a Markdown table with one row per mutant. */
 function table(verdicts: readonly Verdict[]): string {
   const lines = ["| rule | mutant | what is broken | caught by | after seeds |", "|---|---|---|---|---|"];
   for (const { mutant, killedBy, seeds } of verdicts) {
@@ -78,7 +78,7 @@ function table(verdicts: readonly Verdict[]): string {
   return lines.join("\n");
 }
 
-/** Without the rule. */
+/** Returns the mutant's name without its rule prefix. */
 function nameOf({ name, rule }: Mutant): string {
   return name.slice(rule.length + 1);
 }

@@ -1,7 +1,7 @@
 import { mutant, testedMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-/** Transfer, membership, snapshots, witnesses: R20 to R25. */
+/** Mutants of the rules for transfers, membership, snapshots and witnesses (R20 to R25). */
 export const MEMBER_MUTANTS: readonly Mutant[] = [
   mutant(
     "R20",

@@ -13,7 +13,7 @@ export interface Mutant extends SourceMutant {
   readonly tests: readonly string[];
 }
 
-/** Most mutants are not equivalent to anything. */
+/** Defines a mutant of the core that the simulator must catch. */
 export function mutant(rule: string, name: string, file: string, change: Change, says: string): Mutant {
   const [original, replacement] = change;
   return {
@@ -29,7 +29,7 @@ export function mutant(rule: string, name: string, file: string, change: Change,
   };
 }
 
-/** The simulator notices it over the real log; or those tests do where it has no way to. */
+/** Defines a mutant of the log. The simulator must catch it on the real log, unless `tests` are given. */
 export function logMutant(
   rule: string,
   name: string,
@@ -41,7 +41,7 @@ export function logMutant(
   return { ...mutant(rule, name, file, change, says), target: "log", tests };
 }
 
-/** Of the core, and of a kind that the simulator hardly ever comes upon: those tests notice it. */
+/** Defines a mutant of the core that the simulator rarely triggers, so the given tests must catch it. */
 export function testedMutant(
   rule: string,
   name: string,
@@ -50,7 +50,7 @@ export function testedMutant(
   says: string,
   tests: readonly string[],
 ): Mutant {
-  // A copy of the whole package, with its tests.
+  // The "log" target copies the whole package, including its tests.
   return logMutant(rule, name, `../core/${file}`, change, says, tests);
 }
 

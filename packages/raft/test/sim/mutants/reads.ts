@@ -1,7 +1,7 @@
 import { mutant, nodeMutant, testedMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-/** Reads and leases: R18 and R19. */
+/** Mutants of the rules for reads and leases (R18 and R19). */
 export const READ_MUTANTS: readonly Mutant[] = [
   mutant(
     "R18",

@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.js";
 
 const TESTS = ["wal/recycling.test.js"];
 
-/** Recycled segments of the log: W13. */
+/** Mutants of the rule for recycled log segments (W13). */
 export const RECYCLING_MUTANTS: readonly Mutant[] = [
   logMutant(
     "W13",

@@ -1,7 +1,7 @@
 import { mutant, testedMutant } from "./mutant.js";
 import type { Mutant } from "./mutant.js";
 
-/** Replication and commit: R9 to R17. */
+/** Mutants of the rules for replication and commitment (R9 to R17). */
 export const REPLICATION_MUTANTS: readonly Mutant[] = [
   mutant(
     "R9",

@@ -11,12 +11,11 @@ import type { Built } from "./build.js";
 import type { Mutant } from "./mutant.js";
 import { firstFailure } from "./tests.js";
 
-/** What became of one mutant. */
 export interface Verdict {
   readonly mutant: Mutant;
-  /** The seed that killed it, and what it broke, or the test that failed (`seed` is null); null: it lives. */
+  /** The seed and violation that killed the mutant, or the failing test with a null seed. Null if it survived. */
   readonly killedBy: { readonly seed: number | null; readonly what: string } | null;
-  /** Seeds that were run. */
+  /** The number of seeds that were run. */
   readonly seeds: number;
 }
 
@@ -28,7 +27,7 @@ export function killerOf({ seed, what }: NonNullable<Verdict["killedBy"]>): Kill
   return what.startsWith("stalled") ? "liveness" : "invariant";
 }
 
-/** Gives a mutant up to `seedsMax` seeds to be caught; an equivalent one a tenth of that, which it must survive. */
+/** Runs up to `seedsMax` seeds to catch a mutant. An equivalent mutant must survive a tenth as many. */
 async function simulateMutant(mutant: Mutant, { core, wal }: Built, seedsMax: number): Promise<Verdict> {
   const to = mutant.equivalent === null ? seedsMax : Math.ceil(seedsMax / 10);
   const overrides = mutant.target === "core" ? NO_OVERRIDES : ON_REAL_LOG;
@@ -44,7 +43,7 @@ async function simulateMutant(mutant: Mutant, { core, wal }: Built, seedsMax: nu
     onOutcome: async (outcome) => {
       seeds += 1;
       if (outcome.failure === null) return true;
-      // A seed that fails on what is not broken says nothing about the mutant.
+      // A seed that also fails on the unmodified code does not count.
       if ((await simulate(real, outcome.seed, overrides)).failure !== null) return true;
       killer = outcome;
       return false;
@@ -55,7 +54,7 @@ async function simulateMutant(mutant: Mutant, { core, wal }: Built, seedsMax: nu
   return { mutant, killedBy: failing === null ? null : { seed: failing.seed, what }, seeds };
 }
 
-/** @throws {MutantError} the tests fail on what is not broken, and so say nothing about the mutant. */
+/** @throws {MutantError} if the tests also fail on the unmodified code. */
 async function testMutant(mutant: Mutant, folder: string): Promise<Verdict> {
   const original = join(ROOT, mutant.target === "node" ? "packages/node" : "packages/raft");
   const what = await firstFailure(folder, mutant.tests);
@@ -77,7 +76,7 @@ export interface MutantsOptions {
   readonly onVerdict: (verdict: Verdict) => void;
 }
 
-/** Builds and tries the mutants, several at a time. Resolves with the verdicts in the order of the mutants. */
+/** Builds and runs the mutants in parallel. Resolves with the verdicts in the order of `mutants`. */
 export async function runMutants(mutants: readonly Mutant[], options: MutantsOptions): Promise<Verdict[]> {
   const folder = mkdtempSync(join(tmpdir(), "raft-mutants-"));
   const verdicts: Verdict[] = [];

@@ -6,7 +6,7 @@ import type { Mutant } from "./mutant.js";
 import { READ_MUTANTS } from "./reads.js";
 import { REPLICATION_MUTANTS } from "./replication.js";
 
-/** Those of the core, in the order of the rules. */
+/** The mutants of the core, in the order of the rules. */
 export const CORE_MUTANTS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...REPLICATION_MUTANTS,

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./build.js";
 
-/** Generous: the tests that are run here take seconds. */
+/** The limit is generous, as these tests normally take seconds. */
 const TIMEOUT_MILLIS = 300_000;
 
 interface Report {
@@ -11,7 +11,7 @@ interface Report {
   readonly failures: readonly { readonly fullTitle: string }[];
 }
 
-/** Runs compiled tests of the package in `folder`. Resolves with the title of the first that failed; null when all passed. */
+/** Runs compiled tests in `folder`. Resolves with the title of the first failure, or null if all pass. */
 export async function firstFailure(
   folder: string,
   files: readonly string[],

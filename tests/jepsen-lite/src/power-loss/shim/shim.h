@@ -81,7 +81,7 @@ int enter_place(int at, const char *path, struct place *place);
 void leave_place(struct place *place);
 /* Returns whether the descriptor refers to the watched directory or anything below it. */
 int is_watched(int fd, struct stat *status);
-/* Returns whether the descriptor is writable and refers to a watched file. */
+/* Returns whether the descriptor refers to a watched regular file. */
 int is_watched_file(int fd, struct stat *status);
 
 /* --- data.c: the bytes of files ---------------------------------------------------------------------------------------- */
