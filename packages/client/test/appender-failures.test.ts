@@ -11,7 +11,7 @@ import { hidePauses, skipTime } from "./support/steady-clock.js";
 
 const NO_SUCH_LEASE = 999;
 
-/** What a batch ends with: `done`, or the code. */
+/** Appends one batch, and returns `done` or the error code. */
 function outcomeOf(appender: Appender, value: string): Promise<string> {
   return appender.append([put("k", value)]).then(
     () => "done",

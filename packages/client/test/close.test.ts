@@ -90,7 +90,7 @@ describe("close (C4)", () => {
 describe("AbortSignal", () => {
   afterEach(cleanUp);
 
-  /** What a promise was rejected with, whatever it is. */
+  /** Returns the promise's rejection reason, or null if it resolves. */
   const reason = async (promise: Promise<unknown>): Promise<unknown> =>
     promise.then(
       () => null,

@@ -12,7 +12,7 @@ const TTL_SECONDS = 2;
 type Take = (client: Client) => Promise<{ readonly signal: AbortSignal }>;
 const wide = { ttlSeconds: TTL_SECONDS, marginPercent: 40 };
 
-/** What holds a lease, and the share of its time within which it must hear of the loss. */
+/** Each kind of lease holder, with the fraction of the TTL within which it must be notified of the loss. */
 const HOLDERS: readonly (readonly [string, number, Take])[] = [
   ["a lease", 0.95, (client) => client.lease({ ttlSeconds: TTL_SECONDS })],
   ["a lock", 0.95, (client) => client.lock("a", { ttlSeconds: TTL_SECONDS })],

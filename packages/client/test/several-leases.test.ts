@@ -15,7 +15,7 @@ const WAY_BACK_MS = 50;
 describe("a lease is reckoned from the request, since the cluster may have counted from long before its answer", () => {
   afterEach(cleanUp);
 
-  /** Answers the next request of a kind late. Gives the time when it had arrived, after which the cluster cannot have begun to count. */
+  /** Delays the response to the next request of a kind. Returns the time by which the request had arrived. */
   async function answerLate(cluster: FakeCluster, op: number): Promise<number> {
     const held = holdBack(cluster, op);
     await held.arrived(1);

@@ -195,7 +195,7 @@ describe("A command's bytes", () => {
       const newer = command.kind === "hashCheck" || command === RAISE ? 2 : 1;
       expect(encode(command)[0], command.kind).to.equal(command.kind === "hashPart" ? 5 : newer);
     }
-    // What is in force all the same need not be said, and is understood by those that know of no formats.
+    // The base log format is omitted from the encoding, so nodes that predate log formats can still decode it.
     const settings = { ...DEFAULT_SETTINGS, leasesMax: 5 };
     const { logFormat, ...older } = settings;
     expect(logFormat).to.equal(LOG_FORMAT_BASE);

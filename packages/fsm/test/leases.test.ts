@@ -112,7 +112,7 @@ describe("A lease", () => {
     await log.apply(put("k", "v"), { stampMs: 90 });
     await log.nextTerm();
     expect(log.machine.lease(lease)?.remainingMs).to.equal(100);
-    // What an earlier leader still proposed was encoded before, and ends nothing that was renewed.
+    // A clock entry that an earlier leader proposed must not expire a lease that was renewed since.
     expect(await log.apply(CLOCK, { stampMs: 100 })).to.have.deep.property("leases", []);
     expect(await log.apply(CLOCK, { stampMs: 190 })).to.deep.include({ leases: [lease], sessions: [] });
     expect(await log.apply(CLOCK, { stampMs: 289 })).to.deep.include({ leases: [], sessions: [] });
@@ -255,7 +255,7 @@ describe("A lease", () => {
     const [a, d] = [putWith("a", "v", { lease }), putWith("d", "v", { lease })];
     expect(await log.apply(txn([], [a, d]))).to.deep.equal(full);
     expect(log.store.get(bytes("d"))).to.equal(null);
-    // What counts is what there is behind the whole of it.
+    // The limit applies to the state after the whole transaction.
     expect(await log.apply(txn([], [d, del("a")]))).to.have.property("kind", "txn");
     expect(await log.apply(txn([], [putWith("b", "v", { lease: other }), a]))).to.have.property(
       "kind",

@@ -36,7 +36,7 @@ describe("An entry that deletes many keys", () => {
     await log.machine.apply(entries(log.store.applied.index + 1, commands));
   }
 
-  /** Applies a command; tells the most keys that were deleted or looked at in one turn, and how many keys and leases others saw meanwhile. */
+  /** Applies a command. Returns the most keys touched in one event-loop turn, and the counts visible between turns. */
   async function watched(command: Command): Promise<{ most: number; seen: Set<string> }> {
     const { machine, store } = log;
     const seen = new Set<string>();

@@ -117,7 +117,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "2"), second)).to.deep.equal(refusal("OUT_OF_ORDER", { predecessor: 1 }));
     await log.apply(put("k", "1"), { session, number: 1 });
     expect(await log.apply(put("k", "2"), second)).to.have.property("revision", 3);
-    // Whose answer the client has was applied, although it is forgotten.
+    // A predecessor whose answer the client has confirmed counts as applied, although its result was discarded.
     const third = { session, number: 3, predecessor: 2, answeredBelow: 3 };
     expect(await log.apply(put("k", "3"), third)).to.have.property("revision", 4);
   });
@@ -220,7 +220,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "v"), { session, number: 3 })).to.have.property("kind", "put");
     await log.restart();
     expect(await log.apply(put("k", "v"), { session, number: 5 })).to.deep.equal(full);
-    // Whose numbers are within its share goes on.
+    // A session that stays within its own share can still write.
     expect(await log.apply(put("k", "v"), { session: third, number: 2 })).to.have.property("kind", "put");
     expect(await log.apply(put("k", "v"), { session: third, number: 3 })).to.deep.equal(full);
     const next = { session: third, number: 3, answeredBelow: 2 };

@@ -66,7 +66,7 @@ function copied(results: KeptResults): KeptResults {
   return made;
 }
 
-/** What the slices make, piece by piece. */
+/** Concatenates the slices of each name. */
 function collected(slices: Iterable<readonly [string, Uint8Array]>): Map<string, Uint8Array> {
   const whole = new Map<string, Uint8Array>();
   for (const [name, slice] of slices) {

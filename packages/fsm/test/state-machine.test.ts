@@ -103,7 +103,7 @@ describe("The state machine", () => {
     await other.close();
     while (told.length === 0) await new Promise((resolve) => setImmediate(resolve));
     expect(told).to.deep.equal([hash]);
-    // Whoever reads from there on does so when the entry's bytes may be others.
+    // The start key must be a copy, because the entry's buffer may be reused before the key is read.
     all[4]?.source.fill(0);
     expect(starts.map((start) => Buffer.from(start).toString())).to.deep.equal(["a"]);
   });

@@ -69,7 +69,7 @@ function goodFrames(): Buffer[] {
   ];
 }
 
-/** What is neither put nor get. */
+/** Returns frames for the operations other than put and get. */
 function otherFrames(kv: KeyValue): Buffer[] {
   const { key, value } = kv;
   const range = { start: key, end: null };

@@ -8,7 +8,7 @@ const common = { ...ends, term: term(3) };
 const large = logIndex(2 ** 40);
 
 const heartbeat: PeerMessage = { kind: "heartbeatResponse", ...common, readRound: 1, sentMicros: 2 ** 40 };
-/** Those that go with each batch. */
+/** The messages that are exchanged for every batch. */
 const usual: readonly PeerMessage[] = [
   {
     kind: "appendRequest",

@@ -45,7 +45,7 @@ function decoded(sent: Txn, predecessor = 0, takes = limits): ClientFrame {
 
 const KEYS = [a, b, c, Buffer.from("d")];
 
-/** Those of KEYS that an operation may put, or may delete. */
+/** Returns the members of KEYS that an operation may put or delete, depending on `kind`. */
 function keysOf(op: TxnOp, kind: "put" | "delete"): readonly Buffer[] {
   if (op.kind === "txn") return [...op.then, ...op.else].flatMap((one) => keysOf(one, kind));
   if (op.kind !== kind) return [];

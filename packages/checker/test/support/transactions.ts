@@ -55,7 +55,7 @@ interface Running {
   told: Step[];
 }
 
-/** What clients of a store of lists were told: strictly serializable when nothing is torn. */
+/** Generates a list-append history, which is strictly serializable unless a transaction is torn. */
 export function generateTransactions(random: Random, shape: TransactionShape): Transaction[] {
   const recorder = new HistoryRecorder();
   const lists = new Map<string, Element[]>();

@@ -22,7 +22,7 @@ const VARIABLES = {
   RAFTKV_CERT: pemFile("client"),
   RAFTKV_KEY: pemFile("client-key"),
 };
-/** Of a node that takes clients with a certificate only, and shows the others its own. */
+/** The settings of a node that requires client certificates and uses TLS with its peers. */
 const NODE = {
   certFile: pemFile("server"),
   keyFile: pemFile("server-key"),

@@ -12,7 +12,7 @@ export function patient(args: readonly string[]): readonly string[] {
   return args.toSpliced(args.includes("--") ? args.indexOf("--") : args.length, 0, PATIENTLY);
 }
 
-/** What a command line ended with and printed. */
+/** A command's exit code and output. */
 export interface Captured {
   readonly code: number;
   readonly out: Buffer;
@@ -24,7 +24,7 @@ export interface World {
   readonly cwd?: string;
   readonly input?: Buffer;
   readonly isTTY?: boolean;
-  /** What happens while the first output waits to be taken. */
+  /** Runs while the command's first write to its output is blocked. */
   readonly atFirstOutput?: () => Promise<void>;
 }
 

@@ -5,9 +5,9 @@ export interface WrongLine {
   /** Arguments behind `raftkv`. */
   readonly args: readonly string[];
   readonly typed: string;
-  /** What is piped in. */
+  /** The command's standard input. */
   readonly input: Buffer | null;
-  /** What the message holds. */
+  /** Text that the error message must contain. */
   readonly says: string;
   readonly code: string;
   readonly exit: number;

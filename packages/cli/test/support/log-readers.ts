@@ -8,7 +8,7 @@ import { PATIENCE_MS } from "@raftkv/kit";
 
 /** A process whose standard output and standard error go to one reader, which can stop reading. */
 export interface ReadProcess {
-  /** What was read so far. */
+  /** Returns the text read so far. */
   text(): string;
   stopReading(): void;
   readOn(): void;

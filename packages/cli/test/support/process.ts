@@ -6,7 +6,7 @@ import { PATIENT, until } from "@raftkv/kit";
 import { patient } from "./captured.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
-/** The arguments of Node.js that run the command. Optimizing costs a sixth of a start, and these processes do too little to gain by it. */
+/** The Node.js arguments that run the command. `--no-opt` saves a sixth of these short processes' startup time. */
 export const RAFTKV = ["--no-opt", BIN] as const;
 
 /** Nodes that a command starts find the kit's settings in their environment. */

@@ -13,7 +13,7 @@ const FS_IMPORT = 'import { readFileSync } from "node:fs";';
 const OPTIONS =
   "--ignoreConfig --noEmit --strict --target es2023 --module nodenext --types node --skipLibCheck".split(" ");
 
-/** What the programs take as given: each shows one thing, and a client is what they all have. */
+/** Declarations that the documentation's snippets use without defining them. */
 const GIVEN = `
 declare const client: Client;
 declare const endpoints: string[];
@@ -37,7 +37,7 @@ function programOf(texts: readonly string[]): string {
   return `import { ${[...imports].join(", ")} } from "@raftkv/client";\n${FS_IMPORT}${GIVEN}${functions.join("")}`;
 }
 
-/** What the compiler complains of: nothing, if the program is sound. */
+/** Returns the compiler's errors, or an empty string if the program compiles. */
 function complaints(program: string): Promise<string> {
   const tsc = join(
     createRequire(join(ROOT, "package.json")).resolve("typescript/package.json"),

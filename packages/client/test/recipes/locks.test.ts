@@ -305,7 +305,7 @@ describe("an election", () => {
     await anna.resign();
     await second;
     await until("he is seen", () => seen.length === 3);
-    // What the observer has still to see is compacted while it is cut off: it goes on with who leads.
+    // The observer's pending events are compacted while it is disconnected, so it resumes with the current leader.
     state.watchers = [];
     await bert.proclaim("bert 2");
     await bert.proclaim("bert 3");

@@ -79,7 +79,7 @@ describe("client.stm", () => {
       ["10", undefined],
       ["10", "20"],
     ]);
-    // What is written and was not read may change.
+    // A key that the transaction writes without reading may change without causing a retry.
     expect(cluster.state.revision).to.equal(5);
   });
 

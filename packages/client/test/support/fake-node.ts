@@ -45,7 +45,7 @@ export interface Origin {
   readonly send: (frame: Buffer) => void;
 }
 
-/** What the node does with a request: a reply, or null to keep silent. */
+/** Returns the node's reply to a request, or null to stay silent. */
 export type Script = (request: ClientRequest, node: FakeNode, origin: Origin) => WireReply | null;
 
 export interface FakeNodeOptions {
@@ -54,7 +54,7 @@ export interface FakeNodeOptions {
   readonly leader?: LeaderHint | null;
   readonly limits?: Partial<Limits>;
   readonly script?: Script;
-  /** What is sent instead of an answer to the hello. */
+  /** Overrides the response to the hello. */
   readonly answer?: (hello: Hello) => Buffer | string | null;
   /** 0, the default, takes any free one. */
   readonly port?: number;

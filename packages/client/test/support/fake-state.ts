@@ -64,8 +64,8 @@ const WRITES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * What several fake nodes have in common: keys with their history, sessions with their results, leases, watches. It is
- * carried out in the simplest way that keeps the cluster's promises, so that a client is held to them.
+ * The state that several fake nodes share: keys with their history, sessions, leases and watches. It is the simplest
+ * implementation that keeps the real cluster's guarantees.
  */
 export class FakeState {
   revision = 0;
@@ -96,7 +96,7 @@ export class FakeState {
     }
   }
 
-  /** What a node does that has this state. */
+  /** Returns the script for a node that serves this state. */
   script(): Script {
     return (request, node, origin) => {
       if (request.op === Op.watch) return this.#watch(request, node, origin);

@@ -9,7 +9,7 @@ export interface HeldRequests {
   serve(count: number): void;
   /** The oldest ones are lost. */
   drop(count: number): void;
-  /** What comes from now on is served at once. */
+  /** Stops holding requests, so that later ones are served immediately. */
   stop(): void;
 }
 

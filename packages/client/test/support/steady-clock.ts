@@ -1,6 +1,6 @@
 /** The clock is read this often while the process runs. */
 const READ_EVERY_MS = 4;
-/** Of a longer gap between two readings only this much counts. */
+/** The clock advances by at most this much between two readings. */
 const GAP_MS_MAX = 10;
 
 let reader: NodeJS.Timeout | undefined;

@@ -43,8 +43,8 @@ export type Step =
   /** A checkpoint, with entries applied before it is there. */
   | { readonly kind: "checkpoint meanwhile"; readonly entries: number }
   /**
-   * The other replica, which has applied as many entries more, sends a snapshot, of which so many chunks come before the receiver takes
-   * up the rest: entries are applied meanwhile on both. Then it is installed, or it comes to nothing.
+   * A replica that is `ahead` entries further sends a snapshot. After `chunks` chunks, more entries are applied. The
+   * snapshot is then either installed or abandoned.
    */
   | {
       readonly kind: "snapshot";
@@ -146,7 +146,7 @@ const txnOf = (op: Arbitrary<Op>): Arbitrary<Txn & { kind: "txn" }> =>
 const flatOp: Arbitrary<Op> = oneof(put, del, get);
 const txn = txnOf(oneof({ weight: 5, arbitrary: flatOp }, { weight: 1, arbitrary: txnOf(flatOp) }));
 
-/** What a route may be: of group 2, by times, and some of its keys with another. */
+/** Generates catalog changes with one or two routes, some of which name group 2. */
 const routes = tuple(constantFrom(1, 1, 1, 2), constantFrom(1, 2), constantFrom(0, 1, 2, 3), key).map(
   ([first, second, routeId, split]): Command => ({
     kind: "catalogChange",

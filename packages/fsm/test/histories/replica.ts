@@ -92,7 +92,7 @@ export class Replica {
     }
   }
 
-  /** Of a replica that is further; it comes in beside the store, which goes on, and replaces it (S10). */
+  /** Receives a snapshot from a replica that is ahead. The store keeps running until the snapshot replaces it (S10). */
   async #getSnapshot({ ahead, checkpoint, chunks, ends, entries }: SnapshotStep): Promise<void> {
     const { length } = this.#told.entries;
     const wanted = Math.min(length, this.#store.applied.index + entries + 1 + ahead);
@@ -185,7 +185,7 @@ export class Replica {
   }
 }
 
-/** Whoever looks at the clock meanwhile finds that time has passed. */
+/** Runs `work` with a clock that advances by 5 ms at every reading. */
 async function hurried<Result>(work: () => Promise<Result>): Promise<Result> {
   const now = performance.now.bind(performance);
   let ms = performance.now();

@@ -27,7 +27,7 @@ class Teller implements Told {
   readonly summaries: Summary[];
   readonly #model = new Model();
   readonly #said: { readonly command: Command; readonly envelope: Envelope }[] = [];
-  /** Of all that were ever granted and opened, also of those that have ended. */
+  /** The ids of all leases and sessions ever created, including those that have ended. */
   readonly #leases: number[] = [];
   readonly #sessions: number[] = [];
   /** The last number that was given in each session, and those that were left out. */

@@ -10,7 +10,7 @@ import { resolve } from "./resolve.js";
 export interface RunOptions {
   readonly runs: number;
   readonly seed: number;
-  /** Of a failure, to try that history alone; null for all. */
+  /** The path of a failing history to replay alone, or null to run all histories. */
   readonly path: string | null;
   /** Whether a failure is made as small as it gets, which takes its time. */
   readonly shrink: boolean;

@@ -27,10 +27,7 @@ interface ModelLease {
 
 const GROUP = 1;
 
-/**
- * What a state machine must answer and hold, written from the documents and not from its code: maps, copies, and a sort
- * where something is due.
- */
+/** A naive reference model of the state machine, written from the documentation rather than from the code. */
 export class Model {
   index = 0;
   term = 0;

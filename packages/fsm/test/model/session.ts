@@ -22,7 +22,7 @@ export class ModelSession {
     return this.results.size === 0 ? 0 : Math.max(...this.results.keys()) + 1 - this.answeredBelow;
   }
 
-  /** What is answered without carrying anything out; null: nothing, go on. `others`: what the other sessions span. */
+  /** Returns the answer if the command must not be applied, or null. `others` is the other sessions' total span. */
   answerTo(
     { number, predecessor, answeredBelow }: Envelope,
     settings: Settings,
@@ -58,7 +58,7 @@ export class ModelSession {
   }
 }
 
-/** What counts of an answer that is kept. */
+/** Returns the size that a retained result is charged with. */
 export function resultBytes(result: CommandResult | OpResult): number {
   switch (result.kind) {
     case "put":

@@ -97,7 +97,7 @@ export class ModelTxn {
     return { kind: "get", entries: shown, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
-  /** What is deleted by ranges, or looked at beside writes, counts together, as it stood before. */
+  /** Range deletes and range reads in a writing transaction share one limit, counted on the state before it. */
   #lookAt(range: KeyRange): void {
     const { rangeDeleteKeysMax } = this.#world.settings;
     this.#looked += this.#before.in(range).length;
@@ -111,7 +111,7 @@ export class ModelTxn {
   }
 }
 
-/** What entries count in an answer. */
+/** Returns the size that these entries add to an answer. */
 export function bytesOf(entries: readonly KeyValue[]): number {
   return entries.reduce((sum, { key, value }) => sum + key.length + value.length + 32, 0);
 }

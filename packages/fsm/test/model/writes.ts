@@ -9,7 +9,7 @@ import type { ModelStreams, StreamWorld } from "./streams.js";
 
 export const DUE = 2 ** 51;
 
-/** What an entry may look at and change. `keys` and `streams` are copies, which a refusal drops. */
+/** The state that an entry may read and change. `keys` and `streams` are copies, discarded on a rejection. */
 export interface World extends StreamWorld {
   readonly settings: Settings;
   readonly elapsedMs: number;

@@ -3,7 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 import { FORMAT_6_MUTANTS } from "./format-6.js";
 import { USERS_MUTANTS } from "./users.js";
 
-/** At least one for each rule that is the state machine's; F6 is the node's. Those without a rule break what commands mean. */
+/** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
 export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,

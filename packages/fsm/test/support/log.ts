@@ -3,7 +3,7 @@ import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { Store } from "@raftkv/store";
 import { makeDirectory } from "./machine.js";
 
-/** What stands around a command; what is absent is nothing, and the stamp and the term of the entry before. */
+/** A command's envelope, timestamp and term. The timestamp and term default to those of the previous entry. */
 export type Around = Partial<Envelope> & { readonly stampMs?: number; readonly term?: number };
 
 /** A state machine with a log that is written entry by entry, for tests of one rule at a time. */

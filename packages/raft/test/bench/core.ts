@@ -1,5 +1,5 @@
-// What the core alone costs: every server of a group in one thread, disks and network that take no time.
-// `npm run bench core`; exits 1 when a bar is missed.
+// This benchmark measures the core alone: all servers run in one thread, with instant disks and network. Run it with
+// `npm run bench core`. It exits with 1 if a target is missed.
 import { DEFAULT_RAFT_LIMITS, FRAME_HEADER_BYTES, Raft, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, LogBase, LogIndex, Message, Proposal, RaftRestart, ServerId } from "raft-ts";
 

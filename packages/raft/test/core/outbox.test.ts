@@ -20,7 +20,7 @@ describe("several writes under way (R15)", () => {
     outbox.takeWrite(log);
   }
 
-  /** What is durable after each of the writes 1 to 4. */
+  /** Returns the durable index after each of the writes 1 to 4 completes. */
   function durableAfterEach(): number[] {
     return [1, 2, 3, 4].map((writeSeq) => {
       outbox.persisted(writeSeq);

@@ -17,7 +17,7 @@ class Run {
   readonly #random;
   readonly #cluster: Cluster;
   readonly #lossy: boolean;
-  /** What had been committed by anyone when a read began. */
+  /** For each read, the highest index committed anywhere when the read began. */
   readonly #floors = new Map<number, number>();
   #committed = 0;
   #nextRead = 1;

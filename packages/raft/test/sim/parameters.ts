@@ -62,7 +62,7 @@ export interface Parameters {
   readonly readShare: number;
   /** The fraction of clients that use sessions, and can therefore retry writes. */
   readonly sessionShare: number;
-  /** The probability that a client stays with a server that does not answer. */
+  /** No client reads this value, but removing its draw would change every recorded trace. */
   readonly loyalty: number;
   /** The probability that a crashed process is restarted immediately. */
   readonly quickRestartShare: number;

@@ -7,20 +7,17 @@ import { base, batch, commit, entries, entry, GROUP, hardState, openLog, readAll
 
 const SEGMENT_BYTES = 16_384;
 const ENTRIES = 200;
-/** Of the last batch, which is written and not synced: some eight sectors. */
+/** The number of entries in the last, unsynced batch, which spans about eight sectors. */
 const LAST_ENTRIES = 34;
 /** Where each byte of it is a case of its own, that many show all that can lie there. */
 const FEW_ENTRIES = 6;
 /**
- * Every so many bytes one is flipped; all records are alike, and this has no divisor in common with their length, so each part of a record is met in some of them. `RAFTKV_FLIP_ALL=1`: every byte,
- * which takes a minute.
+ * The distance between flipped bytes. It is coprime with the record length, so every part of a record is hit in some
+ * record. `RAFTKV_FLIP_ALL=1` flips every byte, which takes a minute.
  */
 const FLIP_EVERY = process.env["RAFTKV_FLIP_ALL"] === "1" ? 1 : 29;
 
-/**
- * A log of 200 entries, each a batch of its own, with control records in between: over three segments of 16 KiB. Of
- * entry `index`, written in its first or second version.
- */
+/** Writes 200 entries, one per batch and with control records in between, across three segments of 16 KiB. */
 async function written(disk: SimulatedDisk): Promise<LogWriter> {
   const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
   await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));

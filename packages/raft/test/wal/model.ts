@@ -2,7 +2,7 @@ import { logIndex } from "raft-ts";
 import type { Frame, GroupId, HardState, LogBase, LogBatch } from "raft-ts";
 import { base as makeBase, hardState as makeHardState } from "./support.js";
 
-/** What one group's log should be, kept in the plainest way. */
+/** A naive model of one group's log. */
 export interface ModelGroup {
   hardState: HardState;
   base: LogBase;

@@ -23,7 +23,7 @@ class Run {
   #log: LogWriter;
   #lastIndex = 0;
   #submitted = 0;
-  /** Of what was told, in the order of telling. */
+  /** The positions that were acknowledged, in the order of their callbacks. */
   readonly #acked: number[] = [];
   readonly #failed: number[] = [];
   #ackedIndex = 0;
@@ -113,7 +113,7 @@ class Run {
     const before = this.#acked.length;
     if (this.#submitted >= this.#failAt && this.failures === 0) {
       this.failures += 1;
-      // What was held would have succeeded; the one after it fails.
+      // The sync that is already held still succeeds, and the next one fails.
       this.#disk.fault = (operation) => (operation === "datasync" ? systemError("EIO", "the disk") : null);
     }
     this.#disk.held.shift()?.();

@@ -13,7 +13,7 @@ const bodyBytes = (index: number): number => (index % 200 < 100 ? 10 : 1000);
 describe("the shape of a long log, as recovery hands it to the core", () => {
   it("has no number for each entry, and the core sends a follower that has nothing messages of the right size", () => {
     const builder = new ShapeBuilder();
-    /** What stands before each index. */
+    /** The total size of the entries before each index. */
     const sums = [0, 0];
     for (let from = 1; from <= ENTRIES; from += 1000) {
       const frames = Array.from({ length: 1000 }, (_, at) => entry(from + at, 1, bodyBytes(from + at)));

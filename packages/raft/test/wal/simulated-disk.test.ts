@@ -15,7 +15,7 @@ function datasync(file: LogFile): Promise<void> {
   });
 }
 
-/** What everything that is simulated over this disk rests on. */
+/** Every simulation of the log depends on this disk behaving correctly. */
 describe("the simulated disk", () => {
   /** Operations that have begun and not been told of yet. */
   const begun: (() => void)[] = [];

@@ -3,7 +3,7 @@ import type { Completion, DirectoryLock, FileAccess, FileSystem, LogFile } from 
 
 export const SECTOR_BYTES = 512;
 
-/** What a file holds: as programs see it, and as it would be found after a power loss. */
+/** A file's contents, both as programs see them and as they would be after a power loss. */
 interface Inode {
   volatile: Buffer;
   durable: Buffer;
@@ -100,7 +100,7 @@ export class SimulatedDisk {
     this.fault = null;
   }
 
-  /** Of what is pending, what `plan` keeps is there afterwards, and durable. */
+  /** Cuts the power. The pending changes that `plan` keeps become durable, and the rest are lost. */
   powerLoss(plan: CrashPlan): void {
     this.killProcess();
     for (const [path, inode] of new Map([...this.#durableNames, ...this.names])) crashFile(inode, path, plan);
@@ -115,7 +115,7 @@ export class SimulatedDisk {
     this.syncNames()();
   }
 
-  /** What a sync of names does that begins now: it owes nobody what is named or removed after this. */
+  /** Starts a directory sync and returns its completion. It covers only the names as they are now. */
   syncNames(): () => void {
     const names = new Map(this.names);
     this.#nameSyncs += 1;
@@ -344,7 +344,7 @@ export class Mount implements FileSystem {
     };
   }
 
-  /** What a sync does that begins now: it owes nobody what is written after this. */
+  /** Starts a file sync and returns its completion. It covers only the data written so far. */
   #sync(inode: Inode, error: Error | null): () => void {
     const dirty = new Set(inode.dirty);
     const length = inode.volatile.length;

@@ -17,7 +17,7 @@ import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
 /** Flips in each kind of structure. With this variable the test also prints what became of them. */
 const ASKED = process.env["RAFTKV_TEST_FLIPS"];
 const FLIPS = Number(ASKED ?? 1);
-/** The suite repeats its few flips, so that a failure points at a change of the code. Whoever asks for more gets new ones. */
+/** The default seed is fixed, so that a new failure points to a code change. Longer runs draw a new seed. */
 const SEED = ASKED === undefined ? 1_726_278_062 : drawnSeed();
 
 /** Makes a store with collected history, and with changes behind its checkpoint in the tables and in LevelDB's log. */

@@ -47,7 +47,7 @@ describe("When history is collected", () => {
     put(BUSY);
     expect(await due.isDue(0, BUSY - 1)).to.equal(false);
     expect(await due.isDue(0, BUSY)).to.equal(true);
-    // What is left of history that was collected counts as well.
+    // The remains of history that was already collected count too.
     expect(await due.isDue(10, BUSY)).to.equal(false);
     due.stop();
   });

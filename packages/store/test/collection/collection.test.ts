@@ -33,7 +33,7 @@ const remove = (key: string): Operation => ({ kind: "delete", key: bytes(key) })
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const compact: Operation = { kind: "compact", behind: 0 };
 
-/** Of all tables of LevelDB below the directory. */
+/** Returns the total size of all LevelDB tables below the directory. */
 function tableBytesIn(directory: string): number {
   let bytesSum = 0;
   for (const file of readdirSync(directory, { recursive: true, withFileTypes: true })) {
@@ -242,7 +242,8 @@ describe("The collection of compacted history", () => {
     const directory = await makeDirectory();
     const puts = (prefix: string, from: number, to: number): Operation[] =>
       Array.from({ length: to - from }, (_, i) => put(`${prefix}-${from + i}`));
-    // With five removals a window has 160 revisions. Seven in no pack make it full just before its end, and behind that, in the pack of revision 160, comes what makes others useless.
+    // With five removals, a window spans 160 revisions. Seven unpacked puts fill it just before its end. The puts that
+    // supersede other keys come after that, in the pack of revision 160.
     const operations = [
       ...puts("single", 1, 8),
       ...puts("once", 8, 152),
@@ -523,7 +524,7 @@ describe("The collection of compacted history", () => {
       await store.checkpoint(durableNow);
     };
     await apply(busy, busy - 3_300);
-    // What came since the checkpoint before, what there is to be gone through, and what lies before and behind that.
+    // One check measures four ranges: the changes since the last checkpoint, the range to scan, and both sides of it.
     const sizesPerLook = 4;
     await until("it has looked at the sizes", () => disk.sizesAsked >= sizesPerLook);
     for (let reads = 0; reads < 20; reads++) {

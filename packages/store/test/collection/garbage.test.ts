@@ -94,7 +94,7 @@ describe("Garbage of the collection", () => {
     const garbage = new Garbage({ tableBytes: TABLE_BYTES });
     const changesIn = (from: number, to: number, begin: number, end: number): number =>
       Math.max(0, Math.min(to, end) - Math.max(from, begin));
-    // Of revisions 1 to 1,000 all but 128 are gone, and the first 64 of those are removed.
+    // Only 128 of the revisions 1 to 1,000 still use disk space, and the first 64 of those are already deleted.
     const sizeOf = (from: number, to: number): number => CHANGE_BYTES * changesIn(from, to, 501, 629);
     await garbage.survey(1_001, {
       sizeOf: async (from, to) => sizeOf(from, to),

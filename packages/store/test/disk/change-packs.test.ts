@@ -130,7 +130,7 @@ describe("Changes in packs", () => {
     await level.close();
   });
 
-  // A removal is written under the key of its change. That of the empty key is the pack's own at place 0, and that of its notes at place 1.
+  // A removal uses its change's key. For the empty key, that equals the pack's key at place 0 and its notes' at 1.
   for (const ref of [0, 1, PACK_REVISIONS - 1]) {
     it(`S7: stay whole when a change of the empty key at place ${ref} among their revisions is collected`, async () => {
       const directory = join(await makeDirectory(), "1");

@@ -28,7 +28,7 @@ async function directoryBeyondCheckpoint(): Promise<string> {
   return directory;
 }
 
-/** What LevelDB has there, removed or not. */
+/** Returns LevelDB's disk usage for the changes after the checkpoint, including deleted records. */
 async function bytesBehindCheckpoint(directory: string): Promise<number> {
   const level = await openLevel(join(directory, "store-1"), { ...storeOptions({}), create: false });
   const { gte, lt } = changesAfter(DURABLE);
@@ -37,7 +37,7 @@ async function bytesBehindCheckpoint(directory: string): Promise<number> {
   return bytesThere;
 }
 
-/** LevelDB 1.20 can find the removal of a record before a later record of the same key, and lose the removal first when it merges. */
+/** LevelDB 1.20 can order a deletion ahead of a later write of the same key, and drop the deletion when it compacts. */
 describe("A store over a LevelDB that mixes removals up", () => {
   afterEach(removeDirectories);
 

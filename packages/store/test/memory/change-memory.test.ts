@@ -9,7 +9,7 @@ import { isWholeToV8 } from "../support/whole-number.js";
 
 const CHANGES = 20_000;
 
-/** What `act` looks at, in changes. */
+/** Returns the number of changes that `act` visits. */
 function lookedAt({ changes }: TestMemtable, act: () => void): number {
   let count = 0;
   const locate = changes.locate.bind(changes);

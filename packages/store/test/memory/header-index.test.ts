@@ -61,7 +61,7 @@ function find(index: HeaderIndex, key: string): boolean {
   return index.find(bytes, 0, bytes.length);
 }
 
-/** What the index is told of a version whose value is nowhere in memory. */
+/** Builds the index entry for a version whose value is not in memory. */
 function entryOf(version: Version): Entry {
   const entry = new Entry();
   entry.source = SCRATCH;

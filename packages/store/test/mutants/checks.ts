@@ -1,7 +1,7 @@
 import { mutant, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-/** Of the rules by which damage is noticed. */
+/** Mutants of the rules that detect damage. */
 export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ...noticedBy(
     "check/missing-records",

@@ -1,7 +1,7 @@
 import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-/** Those of the sorted tables, and of what goes with them. */
+/** Mutants of the sorted tables and the code that uses them. */
 export const MUTANTS_OF_TABLES: readonly Mutant[] = [
   mutant("S2", "a table's name is not synced before the manifest tells of it", "tables/sorted-tables.ts", [
     "    await this.#fileSystem.syncDirectory(this.location);\n    const table",

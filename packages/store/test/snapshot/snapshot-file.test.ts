@@ -40,7 +40,7 @@ async function save(store: Store, path: string): Promise<Saved> {
   return { path, bytes: readFileSync(path), starts: [...starts, length] };
 }
 
-/** What is said of `bytes`, which come in pieces of any size. */
+/** Feeds `bytes` to the parser in chunks of random size, and returns the error that it throws. */
 function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
   const parser = new SnapshotFileParser("the file");
   try {

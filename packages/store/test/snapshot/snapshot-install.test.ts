@@ -69,7 +69,7 @@ describe("Installing a snapshot (S10)", () => {
     await writer.finish();
   }
 
-  /** What the next start of the node finds, whose log begins behind `logBase`. */
+  /** Checks the state that a node recovers when it restarts with the log base `logBase`. */
   async function expectAfterStart(index: number, logBase: LogBegin | null, what: string): Promise<void> {
     const installed = await settleSnapshot(target, logBase);
     const store = await openWithGroup(target);

@@ -7,9 +7,9 @@ import type { Model } from "./model.js";
 import { expectEqual } from "./equal.js";
 
 /**
- * Every record that LevelDB must hold once all history below `model.floor` is collected, and none besides: of each key the
- * changes from the floor on, the newest one below it unless it is a deletion, the latest version unless it is a deletion up to the floor, and the
- * index of leases. Facts that differ between replicas are left out.
+ * Checks that LevelDB holds exactly the expected records after all history below `model.floor` is collected. These are
+ * the lease index and, for each key, its changes from the floor on, its newest earlier change (unless a deletion), and
+ * its latest version (unless a deletion at or below the floor). Facts that differ between replicas are ignored.
  */
 export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model): void {
   const expected = new Map<string, unknown>();

@@ -4,7 +4,7 @@ import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
 import type { Random } from "./random.js";
 
-/** What reached the disk of one directory, in order. A file is named by a number of its own: a name may be given again. */
+/** One disk operation in a directory. Files are identified by number, because a name can be reused. */
 export type FileEvent =
   | { readonly kind: "create"; readonly name: string; readonly file: number }
   | { readonly kind: "write"; readonly file: number; readonly bytes: Buffer }
@@ -57,8 +57,8 @@ export class FileLog {
   };
 
   /**
-   * What a power loss after the first `length` events may leave: of each file what was synced and any part of what was written behind
-   * that; of names all up to the last sync of the directory, and those of any number of operations behind it, in their order.
+   * Returns the files that a power loss after the first `length` events may leave. Each file keeps its synced data and
+   * a part of the rest. The directory keeps its synced changes and a prefix of the later ones.
    */
   powerLoss(length: number, random: Random): Map<string, Buffer> {
     const before = this.events.slice(0, length);

@@ -3,7 +3,7 @@ import { RecordingDisk } from "./recording-disk.js";
 
 const FIRST_LATEST = latestKey(Buffer.alloc(0));
 
-/** A disk on which scans of all latest versions, lookups of several keys, or writes come to a halt while it is told to hold them. */
+/** A disk that can be told to hold full scans of the latest versions, multi-key lookups, or writes. */
 export class HeldDisk extends RecordingDisk {
   #scans: Promise<void> = Promise.resolve();
   #writes: Promise<void> = Promise.resolve();
@@ -21,7 +21,7 @@ export class HeldDisk extends RecordingDisk {
     return release;
   }
 
-  /** What they find is of the moment at which they were asked for. */
+  /** A held lookup still returns the data as of the time it was started. */
   holdLookups(): () => void {
     let release = (): void => undefined;
     this.#lookups = new Promise((resolve) => (release = resolve));

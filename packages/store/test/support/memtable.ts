@@ -7,7 +7,7 @@ const NOTHING = Buffer.alloc(0);
 
 /** A memtable without a store around it. Keys are strings of latin1. */
 export class TestMemtable extends Memtable {
-  /** Of each key: its slot, and the revision of its latest change. */
+  /** Each key's slot and the revision of its latest change. */
   readonly byName = new Map<string, { readonly slot: number; readonly modRevision: number }>();
   readonly #before = new Predecessor();
 

@@ -22,7 +22,7 @@ interface ModelVersion {
   readonly value: Buffer | null;
 }
 
-/** What a store must hold after the first n entries of a log: plain lists, nothing clever. */
+/** A naive model of a store's contents after each entry of a log. */
 export class Model {
   revision = 0;
   floor = 0;

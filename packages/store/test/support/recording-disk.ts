@@ -23,17 +23,17 @@ export interface RecordedBatch {
   readonly database: string;
   readonly operations: { readonly key: Buffer; readonly value: Buffer | null }[];
   sync: boolean;
-  /** Of a whole table of latest versions, see `Database.addLatest`. */
+  /** The revision of a whole table of latest versions; see `Database.addLatest`. */
   readonly revision?: number;
 }
 
 export interface FlushBegun {
   readonly kind: "flush";
-  /** Of the tables of the latest versions, or of LevelDB. */
+  /** True for a flush of the latest versions' tables, and false for a flush of LevelDB. */
   readonly latest: boolean;
 }
 
-/** What reached the disk, in order. */
+/** One operation that reached the disk. */
 export type DiskEvent =
   | { readonly kind: "write"; readonly batch: RecordedBatch }
   | { readonly kind: "written"; readonly batch: RecordedBatch }
@@ -43,7 +43,7 @@ export type DiskEvent =
   | { readonly kind: "renamed"; readonly name: string; readonly bytes: Buffer }
   | { readonly kind: "directorySynced"; readonly name: string };
 
-/** What a power loss left: the D file, and the batches that the LevelDB which it names recovers. */
+/** The state after a power loss: the checkpoint file, and the batches that its LevelDB recovers. */
 export interface Remains {
   readonly batches: readonly RecordedBatch[];
   readonly checkpoint: Buffer | null;
@@ -190,9 +190,9 @@ export class RecordingDisk implements StoreDisk {
   }
 
   /**
-   * What is left when the power goes after the first `length` events. Of LevelDB's batches and of those of latest versions those that were written
-   * before a flush of theirs that ended, and any subset of the others, synced ones too: more cruel than either is (S1). But batches of
-   * latest versions that were synced stay. Of the D file the last one whose name was synced, or a later one.
+   * Returns the state after a power loss following the first `length` events. Batches covered by a completed flush
+   * survive, as do synced batches of latest versions. Any subset of the other batches survives, which is harsher than a
+   * real disk (S1). The checkpoint file is the last one whose name was synced, or a later one.
    */
   powerLoss(length: number, directory: string, random: Random): Remains {
     const before = this.events.slice(0, length);

@@ -6,7 +6,7 @@ const hasWholeElements = runInThisContext("(list) => %HasSmiElements(list)") as 
   list: readonly number[],
 ) => boolean;
 
-/** Whether V8 keeps the number as a whole one. Otherwise it reckons in floating point, whatever the value, and takes up to twice as long for each byte that it leads to. */
+/** Returns whether V8 stores the number as a small integer. As a double, it makes byte loops up to twice as slow. */
 export function isWholeToV8(number: number): boolean {
   const list = Array.of(1);
   // A plain assignment would be compiled for the kinds of numbers that came before.

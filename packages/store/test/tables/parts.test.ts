@@ -19,7 +19,7 @@ describe("The parts of sorted tables", () => {
   it("S7: keys compare as bytes, one that begins with another behind it", async () => {
     await withSeeds(8, (random) => {
       for (let i = 0; i < 500; i++) {
-        // Those that begin alike for long are compared in another way.
+        // Keys with a long common prefix take a different comparison path.
         const head = Buffer.alloc(random.pick([0, 0, 120, 127, 128, 129, 300]), 0x61);
         const [a, b] = [randomKey(random), randomKey(random)].map((tail) => Buffer.concat([head, tail])) as [
           Buffer,

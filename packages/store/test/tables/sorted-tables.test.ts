@@ -140,7 +140,7 @@ describe("Sorted tables", () => {
       const log = new FileLog();
       const model: TablesModel = new Map();
       const tables = await open(await makeDirectory(), true, log.fileSystem);
-      /** What was there at each flush that ended, and how many events there were by then. */
+      /** The contents and the number of disk events after each completed flush. */
       const flushes = [{ content: new Map(model), at: log.events.length }];
       for (let i = 0; i < 40; i++) {
         await writeRandom(tables, model, random, true);

@@ -50,7 +50,7 @@ function body(message: Message): string {
   }
 }
 
-/** What a Ready asks of its shell, messages left out: those are told when they arrive. */
+/** Describes a Ready. Its messages are omitted here, because they are described when they arrive. */
 export function describeReady({ id }: Server, ready: Ready<Word>): string[] {
   const lines: string[] = [];
   const { softState, write, apply, appended, reads, rejected, refused, snapshots } = ready;

@@ -26,18 +26,18 @@ export interface Entry {
 export interface PendingWrite {
   readonly write: StorageWrite;
   readonly entries: readonly Entry[];
-  /** What an installed snapshot holds; of no meaning in a write without a base. */
+  /** The contents of an installed snapshot. It is ignored in a write without a base. */
   readonly machine: readonly Entry[];
 }
 
-/** What survives a crash: only what a completed write brought here. */
+/** The state that survives a crash. Only completed writes reach it. */
 export class Disk {
   hardState: HardState;
   base: LogBase;
   entries: Entry[];
   /** The checkpoint: applied, and durable with all its effects. */
   appliedIndex: LogIndex;
-  /** What the state machine held at the checkpoint. */
+  /** The state machine's contents at the checkpoint. */
   machine: readonly Entry[] = [];
 
   constructor(restart: { hardState: HardState; base: LogBase; entries: readonly Entry[] }) {

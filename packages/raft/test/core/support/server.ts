@@ -34,7 +34,7 @@ export interface Envelope {
 /** How far a server's clock goes on with each of its ticks. */
 export const TICK_MICROS = 10_000;
 
-/** What the world around a server does with its effects. */
+/** The hooks through which the test harness receives a server's effects. */
 export interface ServerHooks {
   send(envelope: Envelope): void;
   apply(server: Server, entry: Entry): void;
@@ -84,7 +84,7 @@ export class Server {
     return this.raft.status();
   }
 
-  /** What was applied, as words. */
+  /** The texts of the applied entries. */
   get applied(): string[] {
     return this.machine.map((entry) => entry.text);
   }
@@ -138,7 +138,7 @@ export class Server {
     this.step({ kind: "persisted", writeSeq: last.write.writeSeq });
   }
 
-  /** What is not on disk is gone. */
+  /** Discards all state that is not on disk. */
   crash(): void {
     this.alive = false;
     this.pending = [];
