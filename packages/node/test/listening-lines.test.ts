@@ -16,11 +16,11 @@ interface Hosts {
   readonly listen: string;
   readonly bound: string;
   readonly advertise?: string;
-  /** Of the other member. */
+  /** The other member's host. */
   readonly other?: string;
 }
 
-/** What a node logs that has these hosts for both of its addresses. */
+/** Returns the lines that a node logs when both of its addresses use these hosts. */
 function linesOf({ listen: given, bound, advertise = given, other = "10.0.0.2" }: Hosts): string[] {
   const lines: string[] = [];
   const logger = pino({}, { write: (line) => lines.push((JSON.parse(line) as { msg: string }).msg) });

@@ -56,7 +56,7 @@ describe("a leader that stops, and that nobody can take over from (C4)", () => {
       leads: true,
       leader: { name: "n1", address: "127.0.0.1:7401", term: 1 },
       status: { configuration: { voters: [], witnesses: [] }, progress: [] },
-      // Whoever is answered writes again.
+      // This simulates clients that send a new write as soon as they get a response.
       get pendingWrites() {
         return isOpen ? 1 : 0;
       },
@@ -85,7 +85,7 @@ describe("a node that stops while its cluster forms (R25)", () => {
     await nodes.close();
   });
 
-  /** Connects to n1 as n2 does. What is returned says hello: n2 has n1 on its disk, which completes the cluster. */
+  /** Connects to n1 as n2. The returned function sends a hello that names n1, which completes the cluster. */
   async function dial(n1: RunningNode): Promise<() => void> {
     const serverId = "2222222222222222";
     const { host, port } = nodes.option("n1").listenPeer;
@@ -118,7 +118,7 @@ describe("a node that stops while its cluster forms (R25)", () => {
 
   it("does not open its data any more, and takes part from its next start on", async () => {
     const greet = await dial(await nodes.launch("n1"));
-    // Who does not read the goodbye is waited for: meanwhile other members can still come.
+    // A client that never reads the goodbye delays the shutdown, which gives the other member time to connect.
     const client = await RawClient.open(nodes.endpoint("n1"));
     client.socket.pause();
     const stopped = nodes.stop("n1");

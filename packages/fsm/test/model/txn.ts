@@ -97,7 +97,7 @@ export class ModelTxn {
     return { kind: "get", entries: shown, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
-  /** Range deletes and range reads in a writing transaction share one limit, counted on the state before it. */
+  /** Range deletes, and range reads that overlap the transaction's own writes, share one limit on keys. */
   #lookAt(range: KeyRange): void {
     const { rangeDeleteKeysMax } = this.#world.settings;
     this.#looked += this.#before.in(range).length;

@@ -33,7 +33,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   let nodes: LocalNodes;
   let root: RawClient;
   const clients = new Map<string, RawClient>();
-  /** What each client was told while there was no data. */
+  /** Each client's reply from before any data existed. */
   const toldBefore = new Map<string, Reply>();
   const client = (name: string): RawClient => clients.get(name) as RawClient;
   const fetchAs = async (path: string, authorization: string | null): Promise<number> => {

@@ -35,7 +35,7 @@ const APPEND = {
   timestampMs: null,
 };
 
-/** One request for each operation, so the compiler notices a new one. Those that would fail anyway show that the permission comes first. */
+/** One request for every operation. Some would fail anyway, which shows that permissions are checked first. */
 export const REQUESTS: Readonly<Record<keyof typeof Op, WireRequest>> = {
   put: wire.putRequest(1, 0, KEY, Buffer.from("1"), LEASE),
   get: wire.getRequest(1, 0, KEY, true, 2 ** 40),

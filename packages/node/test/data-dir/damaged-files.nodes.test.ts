@@ -42,7 +42,7 @@ async function read(node: RunningNode): Promise<void> {
 describe("a data directory that is not what its node left", () => {
   let nodes: LocalNodes;
 
-  /** Of a node that is to start, on a directory that is not to be used. */
+  /** Starts a node on an unusable data directory, and returns the error that it fails with. */
   async function refusal(
     name: string,
     use: (node: RunningNode) => Promise<void> = () => Promise.resolve(),

@@ -210,7 +210,7 @@ describe("a cluster whose disks are full (W12)", () => {
   it("with every disk full nothing is written, linearizable reads go on, and writes come back with the room", async () => {
     const leader = (await nodes.leader()).name;
     expect((await ask(await connected(leader), put(1, "a"))).op).to.equal(1);
-    // Who lacks it when its disk is full cannot take it in, and has nothing to show until there is room.
+    // A node whose disk fills before it has this write could not receive the write until space is freed.
     await until("everybody has it", async () =>
       (await nodes.statuses()).every((one) => one.revision === base + 1),
     );

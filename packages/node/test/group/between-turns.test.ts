@@ -148,7 +148,9 @@ describe("a tick that falls between a step of the core and its turn", () => {
   });
   afterEach(() => member.close());
 
-  /** The key is "old" at index 1, and entries 2 and 3 of the old leader are never committed. A get then waits for index 3 of the new one. */
+  /**
+   * Commits "old" at index 1, leaves entries 2 and 3 uncommitted, and starts a get that waits for the new leader's 3.
+   */
   async function waitingGet(): Promise<string[]> {
     await member.open();
     const { group } = member;

@@ -64,7 +64,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       nodes.parts.set("n2", OLDER);
       await nodes.start();
       nodes.running.get("n2")?.ended.catch((error: unknown) => failures.push(error));
-      // Whoever leads has had the time for it: everything is applied by all.
+      // Wait until these writes are applied everywhere, so that the leader has had time to raise the format.
       await put(50);
       const { commitIndex } = await nodes.leader();
       await until("n2 has applied it", async () => {
@@ -75,7 +75,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       await formatIs(["n1", "n2", "n3"], 1);
       expect(await metricOf(nodes.endpoint("n1"), "raftkv_hash_checks_total")).to.equal(0);
 
-      // Of one that is away nobody knows what it will be when it comes back, whatever it was.
+      // A node that is down blocks the upgrade, because it could come back with any version.
       await nodes.stop("n3");
       await nodes.stop("n2");
       nodes.parts.delete("n2");
@@ -104,7 +104,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       }
     });
 
-    /** What a start of n1 ends with. */
+    /** Starts the node, and returns the error that it exits with. */
     async function failureOf(name: string): Promise<Error> {
       const node = await nodes.launch(name);
       const failure = await node.ended.then(
@@ -172,7 +172,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       for (const name of ["n1", "n2"]) nodes.parts.set(name, OLDER);
       await nodes.start();
       await put(1);
-      // The last one to stop has the longest log: who leads hands over, and the next one's first entry may not reach who is going.
+      // Stop n1 last so that it has the longest log. A new leader's first entry may not reach a node that is stopping.
       await nodes.stop("n2");
       await nodes.stop("n1");
       const hashCheck = new Uint8Array(encodedSize({ kind: "hashCheck" }, NO_SESSION));

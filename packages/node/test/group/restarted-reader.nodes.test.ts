@@ -37,7 +37,7 @@ describe("a follower that was just started again (R18)", () => {
     return last;
   }
 
-  /** What the follower says first to one who wants the latest, and what it had at that moment. */
+  /** Returns the follower's first successful linearizable read, and a serializable read sent together with it. */
   async function firstRead(name: string): Promise<{ readonly latest: string; readonly own: string | null }> {
     const client = await RawClient.greeted(nodes.endpoint(name));
     const found = await until("it serves a linearizable read", async () => {

@@ -82,13 +82,13 @@ describe("a witness (R24)", () => {
   });
 
   it("alone with the newest entry, it wins, brings the other member up to date, and hands over", async () => {
-    // Who takes a write has data; the first leader may be the witness.
+    // The first leader may be the witness, but a leader that accepts a write is always a data member.
     const leader = await put("all have met");
     const behind = other(leader);
     await nodes.stop(behind);
     await put("newest");
     await nodes.stop(leader);
-    // What it sends comes from its disk, also after a start: nothing of it is in memory.
+    // Restart the witness, so that it must read the entries from its disk rather than from memory.
     await nodes.stop("n3");
     await nodes.launch("n3");
     await nodes.launch(behind);

@@ -29,7 +29,7 @@ async function samplesOf(endpoint: string): Promise<Samples> {
 describe("/metrics after a run with known counts", () => {
   let cluster: LocalNodes;
   let client: Client;
-  /** What the client saw, by the name of the sample. */
+  /** The counts that the client observed, by sample name. */
   const saw = new Map<string, number>();
   let nodes: Samples[] = [];
   let leader: Samples = new Map();

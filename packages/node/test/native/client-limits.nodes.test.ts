@@ -52,7 +52,7 @@ describe("what strangers may take of a node (C7)", () => {
     return client;
   }
 
-  /** What the node sends to a plain socket, until it ends the connection. */
+  /** Sends raw bytes, and returns everything that the node sends before it closes the connection. */
   async function answerTo(bytes: string): Promise<string> {
     const { socket, said } = plain();
     socket.write(bytes);

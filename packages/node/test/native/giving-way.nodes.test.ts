@@ -24,7 +24,7 @@ describe("a connection to a node with TLS that gives way to a newer one (C7)", (
   });
   after(() => cluster.close());
 
-  /** What the node sends from now on, when another connection takes its place. */
+  /** Opens a connection that evicts `socket`, and returns the data that `socket` receives before it is closed. */
   async function lastWords(socket: Socket): Promise<string> {
     let said = "";
     socket.on("error", () => {}).on("data", (data: Buffer) => (said += data.toString("latin1")));

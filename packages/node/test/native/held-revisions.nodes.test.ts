@@ -14,7 +14,7 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 class FakeStore {
   floor = 0;
   readonly held: number[] = [];
-  /** What a range waits for. */
+  /** Every range read awaits this promise. */
   reading = Promise.resolve();
 
   hold(revision: number): Pick<HeldRevision, "rangeList" | "release"> {

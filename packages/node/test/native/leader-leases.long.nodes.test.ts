@@ -23,7 +23,7 @@ describe("leader leases in the nodes (R19)", () => {
   beforeEach(() => (lastId = 0));
 
   async function askLeader(request: (id: number) => WireRequest): Promise<Reply> {
-    // Whoever leads may change between the question who does, and this one.
+    // Retry, because the leader may change between looking it up and sending the request.
     return until("the leader answers", async () => {
       const client = await RawClient.greeted(nodes.endpoint((await nodes.leader()).name));
       lastId += 1;
@@ -97,7 +97,7 @@ describe("leader leases in the nodes (R19)", () => {
     for (const other of ["n1", "n2", "n3"]) {
       if (other !== name) await nodes.kill(other);
     }
-    // The lease may have ended by now on a slow machine; that such reads are then refused, and not stale, is all the same to this.
+    // On a slow machine the lease may already have expired. The read is then rejected, which is also correct.
     const granted = await metricOf(nodes.endpoint(name), "raftkv_lease_reads_total");
     const reply = await client.one(getRequest(1, 0, KEY, true, 0));
     if (reply.op === Op.get) {

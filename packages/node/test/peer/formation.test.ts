@@ -64,7 +64,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     ...more,
   });
 
-  /** What a member of a cluster that has formed says of itself. */
+  /** Returns the identity that a member of a formed cluster reports. */
   const formed = (name: string, members: readonly PeerMember[], membersIndex: number): PeerIdentity => ({
     clusterId: "c".repeat(32),
     name,

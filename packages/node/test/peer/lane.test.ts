@@ -44,7 +44,7 @@ describe("a lane to a peer that was away", () => {
   let dials = 0;
   let retries = 0;
 
-  /** Whoever waits for its next try waits for ever: only a hurry can dial. */
+  /** A retry timer that never dials, so that only `hurry` can reconnect. */
   function never(_dial: () => void, delayMs: number): NodeJS.Timeout {
     retries += 1;
     return setTimeout(() => undefined, delayMs);

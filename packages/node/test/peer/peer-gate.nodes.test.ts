@@ -131,7 +131,7 @@ describe("the peer address (R25, C6)", () => {
       kind: "appendRequest",
       from: serverId(honest().serverId),
       to: serverId(status.serverId),
-      // Of a term long past: only the bytes of the entries are looked at before it is refused.
+      // With a stale term, the node only validates the entries' bytes before it rejects the message.
       term: term(0),
       prevLogIndex: logIndex(0),
       prevLogTerm: term(0),
@@ -150,7 +150,7 @@ describe("the peer address (R25, C6)", () => {
     const { socket } = await dial(encodePeerHello(honest()));
     const closed = new Promise<boolean>((resolve) => socket.once("close", () => resolve(true)));
     socket.send(frame);
-    // What comes behind is answered in order: a pong shows that the frame was taken.
+    // Frames are handled in order, so a pong shows that the frame was accepted.
     const alive = new Promise<boolean>((resolve) => socket.once("pong", () => resolve(false)));
     socket.ping();
     const cut = await Promise.race([closed, alive]);

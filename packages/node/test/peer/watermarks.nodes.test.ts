@@ -52,7 +52,7 @@ describe("floors (R27)", () => {
     });
   }
 
-  /** What `a` finds when it comes back with this log and meets `b`. */
+  /** Returns the problem that `a` detects when it returns with this log and meets `b`, or null. */
   function verdict(b: Watermarks, facts: Facts): string | null {
     return server("a", facts, false).meet({ name: "nb", serverId: "b", floors: b.all() });
   }

@@ -18,7 +18,7 @@ export const PEER_TLS = {
   peerTrustedCaFile: pemFile("ca"),
 };
 
-/** What a client shows and trusts. */
+/** Returns a client's TLS options: the trusted CA, and the named certificate unless `name` is null. */
 export function clientTls(name: string | null = "client") {
   const ca = readFileSync(pemFile("ca"));
   if (name === null) return { ca };
@@ -28,7 +28,7 @@ export function clientTls(name: string | null = "client") {
 export interface HttpsAnswer {
   readonly status: number;
   readonly body: string;
-  /** Whom the server's certificate names. */
+  /** The name in the server's certificate. */
   readonly server: string;
 }
 

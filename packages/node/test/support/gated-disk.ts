@@ -5,7 +5,7 @@ import type { Completion, FileSystem, LogFile } from "raft-ts";
 export class GatedDisk {
   /** While true, syncs of batches do not begin. */
   holding = false;
-  /** What the next syncs fail with. */
+  /** If set, subsequent syncs fail with this error. */
   failure: Error | null = null;
   /** Syncs of batches that are done. */
   synced = 0;

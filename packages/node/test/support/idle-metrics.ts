@@ -2,7 +2,7 @@ import type { MetricsSource } from "../../dist/metrics/metrics.js";
 import { ClientTraffic } from "../../dist/metrics/client-traffic.js";
 import { Timings } from "../../dist/base/timings.js";
 
-/** What metrics read of a node that has not begun. */
+/** Returns the metrics source of a node that has not started serving. */
 export function idleSource(): MetricsSource {
   const idle: Partial<MetricsSource> = {
     node: "n1",

@@ -2,7 +2,7 @@ import type { FileSystemSpace } from "../../dist/data-dir/disk-space.js";
 
 const BLOCK_BYTES = 4096;
 
-/** What `fs.statfs` says of a disk whose room a test decides on. */
+/** A fake for `fs.statfs`, whose free space the test controls. */
 export class SmallDisk {
   totalBytes: number;
   freeBytes: number;

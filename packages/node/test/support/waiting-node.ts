@@ -30,7 +30,7 @@ export class WaitingNode {
       socket.once("pong", () => (this.greeted += 1));
       socket.once("message", () => {
         socket.send(encodePeerWelcome(this.identity, PEER_VERSION_MAX));
-        // What comes behind the answer is seen after it.
+        // The ping follows the welcome, so a pong shows that the welcome was processed.
         socket.ping();
       });
     });

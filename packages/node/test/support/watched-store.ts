@@ -114,7 +114,7 @@ export class ScriptedOutlet implements NativeSink {
     return this.reads ? 0 : this.#unsentBytes + this.#told.bytes;
   }
 
-  /** All so far. What was told waits for others that are told the same until somebody looks. */
+  /** All frames so far. Reading this flushes any events that are waiting to be merged into one frame. */
   get frames(): readonly NodeFrame[] {
     this.#flush();
     return this.#frames;
@@ -143,7 +143,7 @@ export class ScriptedOutlet implements NativeSink {
     this.#unsentBytes = 0;
   }
 
-  /** Of one watch, in their order. */
+  /** Returns one watch's events in order. */
   events(watchId: number): WatchEvent[] {
     return this.of(watchId).flatMap((frame) => (frame.kind === "events" ? frame.events : []));
   }

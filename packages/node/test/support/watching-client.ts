@@ -3,10 +3,10 @@ import { decodeNodeFrame, encodeRequests, watchRequest } from "@raftkv/protocol"
 import type { KeyRange, NodeFrame, Refusal, Reply, WatchEvent, WireRequest } from "@raftkv/protocol";
 import { RawClient } from "./raw-client.js";
 
-/** What a node takes in one frame, if it is not told otherwise. */
+/** A node's default limit on the requests in one frame. */
 const FRAME_REQUESTS = 4_096;
 
-/** What a watch was told, over all the connections that it had. */
+/** Records everything that a watch received, across all its connections. */
 export class WatchLog {
   readonly range: KeyRange;
   readonly revisions: number[] = [];

@@ -1,4 +1,4 @@
-// What other people's test runners do to the process in which a test cluster runs.
+// These tests imitate the ways in which third-party test runners alter the process that hosts a test cluster.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -37,7 +37,7 @@ describe("appends that are held for several members (C5)", () => {
       await until("one has left", () => left.length > 0);
       expect(left).to.deep.equal(["c: c1"]);
     } finally {
-      // What is held keeps a timer running.
+      // Take the held appends, because they would keep a timer running.
       take("c");
       expect(take("b")).to.equal("b1");
     }

@@ -167,7 +167,7 @@ describe("the applier", () => {
       await applier.stop();
     });
 
-    /** What is begun in this turn ends before the next one; what waits for a timer does not. */
+    /** Runs pending microtasks but no timers, so only work that needs no further event-loop turn completes. */
     async function settled(applied: readonly number[]): Promise<readonly number[]> {
       for (let step = 0; step < 20; step += 1) await Promise.resolve();
       return applied;

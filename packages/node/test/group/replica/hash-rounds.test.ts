@@ -76,7 +76,7 @@ describe("replicas that are compared part by part (promise 4)", () => {
   }
   afterEach(() => replicas.forEach(({ checks }) => checks.stop()));
 
-  /** What the leader would have compared `laterMs` from now. */
+  /** Returns the start key of the hash check that would be due `laterMs` from now, or null. */
   function due(laterMs = 0): string | null {
     const start = leader.checks.due(performance.now() + laterMs);
     return start === null ? null : Buffer.from(start).toString();

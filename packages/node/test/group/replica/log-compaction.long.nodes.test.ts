@@ -37,7 +37,7 @@ describe("the log is cut after a checkpoint (W5, S4)", () => {
       .sort((a, b) => a - b);
   }
 
-  /** Puts a few new keys. The client makes each exactly one revision, also where leadership moves, as it does on a busy machine. */
+  /** Puts a few new keys. The client's session makes each put exactly one revision, even if the leader changes. */
   async function put(): Promise<void> {
     await Promise.all(Array.from({ length: BATCH }, () => client.put(`k${(puts += 1)}`, VALUE)));
   }

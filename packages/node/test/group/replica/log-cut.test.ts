@@ -10,7 +10,7 @@ interface Case {
   readonly appliedIndex: number;
   readonly checkpoint?: number;
   readonly policy?: Partial<LogCompactionPolicy>;
-  /** Of a witness: how far the members with data have the log. */
+  /** For a witness, the index up to which the data members have the log. */
   readonly dataDurableIndex?: number;
   readonly progress?: readonly Readonly<Record<string, unknown>>[];
   /** By the member, what the snapshot covers that it is being sent. */

@@ -117,7 +117,7 @@ describe("replicas are compared in the background (promise 4)", () => {
     for (const name of good) {
       const status = await until(`${name} knows of it`, async () => {
         const now = await statusOf(nodes.endpoint(name));
-        // Who hears of the wrong hash before the other right one has a tie at first.
+        // A node that receives the wrong hash before the other correct one first reports a tie.
         return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
       });
       expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });

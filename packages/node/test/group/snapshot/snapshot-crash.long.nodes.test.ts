@@ -19,7 +19,7 @@ const GROUP = groupId(1);
 const VALUE = Buffer.alloc(1_200, "v");
 const MIB = 1024 * 1024;
 
-/** What a crash can leave of an installation, in the order in which it goes. */
+/** The states in which a crash can leave an installation, in chronological order. */
 const STATES = [
   "in the middle of receiving",
   "whole, and the log knows nothing of it",
@@ -36,7 +36,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
   /** A writer that a test left as a crash would. It holds a lock of LevelDB. */
   let unfinished: SnapshotWriter | null = null;
 
-  /** Three nodes, of which one has missed what the others' logs do not hold any more. Each test begins with a copy of them, all stopped. */
+  /** Prepares three stopped nodes, one of which needs a snapshot. Each test starts from a copy of them. */
   before(async () => {
     nodes = await planCluster({
       settings: {

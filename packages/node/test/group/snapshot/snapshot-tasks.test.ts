@@ -17,7 +17,7 @@ const BASE: LogBase = { index: logIndex(100), term: term(2), configuration: CONF
 const INSTALL: SnapshotTask = { kind: "install", base: BASE, withData: true };
 const RECEIVE: SnapshotTask = { kind: "receive", from: serverId("leader"), term: term(3), base: BASE };
 
-/** What is told of: the log is durable, nothing is applied any more. */
+/** Callbacks with which a test reports that the log is durable and that the applier is idle. */
 interface Waits {
   durable: (error: Error | null) => void;
   idle: () => void;

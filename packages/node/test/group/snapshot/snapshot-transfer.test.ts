@@ -248,7 +248,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.installs();
     expect(link.opened, "streams").to.equal(1);
     expect(link.kinds().get("begin")).to.equal(1);
-    // What is written meanwhile is not in it.
+    // The snapshot excludes the entries applied during the transfer.
     expect(link.received[0]?.base.index).to.equal(link.store.applied.index - 50);
   });
 

@@ -72,7 +72,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.arrive(56)).to.equal(WAIT_MS - 1);
     expect(clients.arrive(1)).to.equal(0);
     clients.leave();
-    // Of those who come late as many are expected as are missing.
+    // The next batch waits only for the clients that missed the previous one.
     expect(clients.arrive(5)).to.be.above(0);
     expect(clients.arrive(1)).to.equal(0);
   });

@@ -80,7 +80,7 @@ describe("a cluster with mutual TLS everywhere", () => {
     }
   });
 
-  /** What a member says that dials n1 with these settings; it must not come as far as a hello. */
+  /** Dials n1 as a peer with these settings, and returns the error logged. The attempt must fail before the hello. */
   async function complaintOf(settings: Readonly<Record<string, string>>): Promise<string> {
     const said: string[] = [];
     const say = (_facts: object, line: string): void => void said.push(line);

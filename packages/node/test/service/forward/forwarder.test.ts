@@ -56,7 +56,7 @@ class Follower {
     this.forwarder.add(new WriteCall(command, from), true);
   }
 
-  /** What has left since the last look. */
+  /** Returns the copies sent since the previous call. */
   async sent(): Promise<Copy[]> {
     for (let turns = 0; turns < 3; turns += 1) await new Promise(setImmediate);
     return this.#copies.splice(0);

@@ -99,7 +99,7 @@ describe("watches (F6)", () => {
     await nodes.stop(leader);
     await leaves.raw.closed;
     await nodes.leader();
-    // What comes while nobody watches for them.
+    // These writes happen while the moved watches are disconnected.
     await round();
     const back = await watching(other);
     await back.watch(logs.filter(isMoved));
