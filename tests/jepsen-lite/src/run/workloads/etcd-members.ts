@@ -5,7 +5,7 @@ import type { Random } from "@raftkv/kit";
 import { TIMEOUT_MS } from "../load.js";
 import type { Load } from "../load.js";
 
-/** docs/reference/etcd.md promises that a write had no effect after any server error except a timeout. */
+/** docs/etcd.md promises that a write had no effect after any server error except a timeout. */
 const SERVER_ERROR = /^(?:etcdserver|raftkv): (?!request timed out)/;
 /** The probability that a call first switches to another member. */
 const MOVES = 0.05;
