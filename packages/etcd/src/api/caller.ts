@@ -9,9 +9,9 @@ import { STATUS, StatusError } from "../grpc/status.js";
 import type { Status } from "../grpc/status.js";
 import type { Encoded, Init, Method } from "../wire/index.js";
 import { CANCELED, ownError, statusOfRefused } from "./errors.js";
-import type { CallOfClient, LocalMember } from "./local-member.js";
+import type { ClientCall, LocalMember } from "./local-member.js";
 
-export interface Reading<Result> {
+export interface ReadSpec<Result> {
   readonly linearizable: boolean;
   /** A large read is scheduled in turn with other clients' range reads. */
   readonly isLarge: boolean;
@@ -33,18 +33,18 @@ type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status)
 export class Caller {
   readonly member: LocalMember;
   readonly link: ServiceConnection;
-  readonly #call: CallOfClient;
+  readonly #call: ClientCall;
   #isCanceled = false;
   #fail: ((status: Status) => void) | null = null;
 
-  constructor(member: LocalMember, call: CallOfClient, link: ServiceConnection = member.linkOf(call)) {
+  constructor(member: LocalMember, call: ClientCall, link: ServiceConnection = member.linkOf(call)) {
     this.member = member;
     this.link = link;
     this.#call = call;
   }
 
   /** Returns a caller for the same user whose requests complete even if the client disconnects. */
-  lasting(): Caller {
+  detached(): Caller {
     const { member } = this;
     return new Caller(member, this.#call, member.ownLink.as(member.identityOf(this.#call).login));
   }
@@ -81,28 +81,28 @@ export class Caller {
     return accepted<Kind>(await this.propose(command));
   }
 
-  read<Result>(reading: Reading<Result>): Promise<Result> {
+  read<Result>(spec: ReadSpec<Result>): Promise<Result> {
     return this.wait((resolve, fail) => {
       const read: Read<Result | StatusError | typeof SKIPPED> = {
-        needs: reading.needs,
-        linearizable: reading.linearizable,
-        isLarge: reading.isLarge,
+        needs: spec.needs,
+        linearizable: spec.linearizable,
+        isLarge: spec.isLarge,
         deadlineMs: 0,
-        run: (data) => (this.#isCanceled ? SKIPPED : runCatching(reading, data)),
+        run: (data) => (this.#isCanceled ? SKIPPED : runCatching(spec, data)),
         discard: (result) => {
-          if (result !== SKIPPED && !(result instanceof StatusError)) reading.discard?.(result);
+          if (result !== SKIPPED && !(result instanceof StatusError)) spec.discard?.(result);
         },
         send: (result) => {
           if (result instanceof StatusError) fail(result);
           else if (result === SKIPPED || this.#isCanceled) read.discard?.(result);
           else {
             resolve(result);
-            return reading.bytesOf?.(result) ?? 0;
+            return spec.bytesOf?.(result) ?? 0;
           }
           return 0;
         },
         refused: (refusal) => {
-          if (!this.member.readsLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
+          if (!this.member.retryReadLater(this.#call, refusal, read)) fail(this.member.statusOf(refusal));
         },
       };
       this.link.query(read);
@@ -128,11 +128,11 @@ export class Caller {
 
 /** Returns a `StatusError` as a result: it depends on the state read, so it needs the same lease check (R19). */
 function runCatching<Result>(
-  reading: Reading<Result>,
+  spec: ReadSpec<Result>,
   data: ServiceData,
 ): Result | StatusError | Promise<Result | StatusError> {
   try {
-    const result = reading.run(data);
+    const result = spec.run(data);
     return result instanceof Promise ? result.catch(asResult) : result;
   } catch (error) {
     return asResult(error);
@@ -151,7 +151,7 @@ export function accepted<Kind>(result: CommandResult): ResultOf<Kind> {
 }
 
 /** Runs `work`, which must end the call. If `work` throws, the call fails with that error. */
-export function carryOut<Response>(
+export function runCall<Response>(
   member: LocalMember,
   call: Call<Response>,
   work: (caller: Caller) => Promise<void>,
@@ -164,12 +164,12 @@ export function carryOut<Response>(
 /** Converts an error to a status. An unexpected error is logged and fails only the current call. */
 export function statusOfFailure(member: LocalMember, error: unknown): Status {
   if (error instanceof StatusError) return error;
-  member.node.logger.error({ err: error }, "a call of etcd's API failed");
-  return ownError(STATUS.internal, "the call failed; the node's log says why");
+  member.node.logger.error({ err: error }, "an etcd API call failed");
+  return ownError(STATUS.internal, "internal error: see the node's log");
 }
 
 /** Creates a unary route from an async function that returns the response. */
-export function answering<Request, Response>(
+export function asyncRoute<Request, Response>(
   member: LocalMember,
   method: Method<Request, Response, "unary">,
   answer: NoInfer<
@@ -177,6 +177,6 @@ export function answering<Request, Response>(
   >,
 ): Route {
   return route(method, (request, call) =>
-    carryOut(member, call, async (caller) => call.reply(await answer(request, caller, call))),
+    runCall(member, call, async (caller) => call.reply(await answer(request, caller, call))),
   );
 }

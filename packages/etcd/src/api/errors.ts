@@ -56,7 +56,7 @@ export const NO_LEADER = etcd(STATUS.unavailable, "no leader");
 export const TIMED_OUT = etcd(STATUS.unavailable, "request timed out");
 export const CORRUPT = etcd(STATUS.dataLoss, "corrupt cluster");
 
-const OF_USERS: Readonly<Record<string, Status>> = {
+const AUTH_ERRORS: Readonly<Record<string, Status>> = {
   UNAUTHENTICATED: USER_EMPTY,
   PERMISSION_DENIED,
   LOGIN_FAILED: AUTH_FAILED,
@@ -120,7 +120,7 @@ export function statusOf(
     case "INVALID_ARGUMENT":
       return ownError(STATUS.invalidArgument, message);
     default:
-      return OF_USERS[code] ?? ownError(STATUS.failedPrecondition, `${code}: ${message}`);
+      return AUTH_ERRORS[code] ?? ownError(STATUS.failedPrecondition, `${code}: ${message}`);
   }
 }
 
@@ -131,7 +131,7 @@ export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
     code === "RESERVED_KEY"
       ? "the request would change the records of a stream"
       : code === "TOO_LARGE"
-        ? "the request takes more than the cluster allows"
+        ? "the request exceeds a limit of the cluster"
         : "the request was refused";
   return statusOf({ code, message: what + named.join("") }, true);
 }

@@ -15,11 +15,11 @@ import { WatchService } from "../watch/watch-service.js";
 import { Gate } from "./gate.js";
 import { LocalMember } from "./local-member.js";
 
-const NOTHING = { leaderChanged() {}, tick() {}, flush() {} };
+const DISABLED = { leaderChanged() {}, tick() {}, flush() {} };
 
 /** Serves etcd's v3 API. Pass it to a node in `protocols` (programs written for 0.2.0 pass it as `lendTo`). */
 export function etcdApi(node: Service): Protocol & Borrower {
-  if (node.options.etcdApi === "off") return NOTHING;
+  if (node.options.etcdApi === "off") return DISABLED;
   const member = new LocalMember(node);
   const gate = new Gate(member);
   const watches = new WatchService(member);

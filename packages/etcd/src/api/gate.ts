@@ -13,19 +13,19 @@ import type { LocalMember } from "./local-member.js";
  * just when those have no leader.
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 
 /** Applies the checks that etcd makes before every call: the `hasleader` header and the limits on learners. */
 export class Gate {
   readonly #member: LocalMember;
   /** The streams that set `hasleader`. Their services release their resources in `onCancel`. */
-  readonly #wantLeader = new Set<Call<unknown>>();
+  readonly #leaderRequiredStreams = new Set<Call<unknown>>();
   /** New streams that are held until a leader is known, because their first read would otherwise fail. */
   readonly #deferred = new Map<Call<unknown>, () => void>();
   /** The last time a leader was known, or null before the first tick. */
   #leaderSeenMs: number | null = null;
   #isLeaderLost = false;
-  #lookAtMs = 0;
+  #nextCheckMs = 0;
   #isLearner = false;
   /** Cached so that a typical call does not have to query the node. */
   #hasLeader = false;
@@ -37,7 +37,7 @@ export class Gate {
   guard(route: Route): Route {
     if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, call) };
     const { handle, method } = route;
-    const isForLearners = (request: unknown): boolean =>
+    const isAllowedOnLearner = (request: unknown): boolean =>
       method === Maintenance.Status ||
       method === Maintenance.Snapshot ||
       (method === KV.Range && (request as RangeRequest).serializable);
@@ -46,8 +46,8 @@ export class Gate {
       ...route,
       handle: (request, call) => {
         const isPlain = this.#hasLeader && !this.#isLearner;
-        const refusal = isPlain ? null : this.#refusalOf(call, isStream, isForLearners(request));
-        if (isStream && wantsLeader(call)) this.#wantLeader.add(call);
+        const refusal = isPlain ? null : this.#refusalOf(call, isStream, isAllowedOnLearner(request));
+        if (isStream && requiresLeader(call)) this.#leaderRequiredStreams.add(call);
         if (refusal !== null) call.fail(refusal);
         else if (isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call))
           this.#deferred.set(call, () => handle(request, call));
@@ -66,17 +66,17 @@ export class Gate {
     if (this.#hasLeader || this.#leaderSeenMs === null) this.#leaderSeenMs = nowMs;
     this.#isLeaderLost = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
     if (this.#hasLeader && this.#deferred.size > 0) this.#beginDeferred();
-    if (nowMs < this.#lookAtMs) return;
-    this.#lookAtMs = nowMs + LOOK_MS;
-    this.#lookAtRole();
-    for (const call of this.#wantLeader) {
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
+    this.#refreshRole();
+    for (const call of this.#leaderRequiredStreams) {
       if (this.#isLeaderLost && !call.isOver) {
         const { onCancel } = call;
         call.fail(NO_LEADER);
         onCancel?.();
       }
       if (!call.isOver) continue;
-      this.#wantLeader.delete(call);
+      this.#leaderRequiredStreams.delete(call);
       this.#deferred.delete(call);
     }
   }
@@ -98,28 +98,28 @@ export class Gate {
       call.fail(refusal);
       return { onRequest: () => undefined, onEnd: () => undefined };
     }
-    if (wantsLeader(call)) this.#wantLeader.add(call);
+    if (requiresLeader(call)) this.#leaderRequiredStreams.add(call);
     return open(call);
   }
 
-  #refusalOf(call: Call<unknown>, isStream: boolean, isForLearners: boolean): Status | null {
+  #refusalOf(call: Call<unknown>, isStream: boolean, isAllowedOnLearner: boolean): Status | null {
     // The cached role may be stale, and a learner that was just promoted must not reject the call.
-    if (this.#isLearner) this.#lookAtRole();
-    if (this.#isLearner && !isForLearners) return NOT_FOR_LEARNER;
+    if (this.#isLearner) this.#refreshRole();
+    if (this.#isLearner && !isAllowedOnLearner) return NOT_FOR_LEARNER;
     const hasGrace = isStream && !this.#isLeaderLost;
     return !hasGrace && this.#lacksLeader(call) ? NO_LEADER : null;
   }
 
   #lacksLeader(call: Call<unknown>): boolean {
-    return this.#member.node.leader === null && wantsLeader(call);
+    return this.#member.node.leader === null && requiresLeader(call);
   }
 
-  #lookAtRole(): void {
+  #refreshRole(): void {
     const { node } = this.#member;
     this.#isLearner = node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one));
   }
 }
 
-function wantsLeader(call: Call<unknown>): boolean {
+function requiresLeader(call: Call<unknown>): boolean {
   return call.metadata("hasleader") === "true";
 }

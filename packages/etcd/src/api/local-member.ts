@@ -10,9 +10,9 @@ import { toId } from "../wire/index.js";
 import type { Id, ResponseHeader } from "../wire/index.js";
 import { statusOf } from "./errors.js";
 
-const READ_AGAIN_MS = 50;
+const READ_RETRY_MS = 50;
 
-export type CallOfClient = Pick<Call<unknown>, "connection" | "context" | "isOver">;
+export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "isOver">;
 
 /** This node as etcd's clients see it. It also holds the state that all the etcd services share. */
 export class LocalMember {
@@ -51,17 +51,17 @@ export class LocalMember {
     return { cluster_id: this.#clusterId, member_id: this.id, revision, raft_term: node.term };
   }
 
-  identitiesOf({ connection }: CallOfClient): Identities {
+  identitiesOf({ connection }: ClientCall): Identities {
     connection.context ??= new Identities(this.node, connection);
     return connection.context as Identities;
   }
 
   /** Returns the identity that the login gate stored in the call, or the connection's own identity. */
-  identityOf(call: CallOfClient): Identity {
+  identityOf(call: ClientCall): Identity {
     return (call.context as Identity | null) ?? this.identitiesOf(call).own;
   }
 
-  linkOf(call: CallOfClient): ServiceConnection {
+  linkOf(call: ClientCall): ServiceConnection {
     return this.identityOf(call).link;
   }
 
@@ -69,11 +69,11 @@ export class LocalMember {
    * Schedules a retry of a read that the node rejected because the client has too much unread data (C7), since etcd's
    * clients do not retry. Returns false if the read was rejected for any other reason.
    */
-  readsLater<Result>(call: CallOfClient, refusal: RequestRefusal, read: Read<Result>): boolean {
+  retryReadLater<Result>(call: ClientCall, refusal: RequestRefusal, read: Read<Result>): boolean {
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0) return false;
     setTimeout(() => {
       if (!call.isOver) this.linkOf(call).query(read);
-    }, READ_AGAIN_MS);
+    }, READ_RETRY_MS);
     return true;
   }
 

@@ -1,7 +1,7 @@
 import type { RequestRefusal } from "@raftkv/node";
 import { AUTH_NAME_BYTES_MAX, singleKey } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
-import { answering } from "../api/caller.js";
+import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { AUTH_FAILED, AUTH_NOT_ENABLED, BAD_AUTH_MANAGEMENT, ROLE_EMPTY, USER_EMPTY } from "../api/errors.js";
 import { NO_PERMISSION_GIVEN, NO_ROOT_ROLE, NO_ROOT_USER, PERMISSION_NOT_GRANTED } from "../api/errors.js";
@@ -22,37 +22,37 @@ const FIRST_KEY = Uint8Array.of(0);
 const TO_THE_END = Uint8Array.of(0);
 
 /** Maps error codes whose meaning depends on the call to etcd's errors. */
-type Texts = Readonly<Record<string, Status>>;
+type ErrorOverrides = Readonly<Record<string, Status>>;
 
 export function authRoutes(member: LocalMember): Route[] {
-  const change = async (caller: Caller, asked: AuthChange, texts: Texts = {}) => {
+  const change = async (caller: Caller, asked: AuthChange, overrides: ErrorOverrides = {}) => {
     checkNames(asked);
-    answerOf(member, await caller.link.changeAuth(asked), texts);
+    unwrap(member, await caller.link.changeAuth(asked), overrides);
     return { header: member.header() };
   };
   const query = async (caller: Caller, asked: AuthQuery): Promise<AuthView> => {
     checkNames(asked);
-    return answerOf(member, await caller.link.queryAuth(asked));
+    return unwrap(member, await caller.link.queryAuth(asked));
   };
-  const permitted = (keys: Keys, whenEmpty: Status): Permission["range"] => {
+  const permissionRange = (keys: Keys, whenEmpty: Status): Permission["range"] => {
     const range = rangeOf(keys) ?? refuse(whenEmpty);
     checkKeys(keys.key.length === 0 ? { ...keys, key: FIRST_KEY } : keys, member.node.limits);
     return range;
   };
   return [
-    answering(member, Auth.AuthEnable, (_request, caller) =>
+    asyncRoute(member, Auth.AuthEnable, (_request, caller) =>
       change(
         caller,
         { kind: "enable", force: false },
         { USER_NOT_FOUND: NO_ROOT_USER, NOT_GRANTED: NO_ROOT_ROLE },
       ),
     ),
-    answering(member, Auth.AuthDisable, (_request, caller) => change(caller, { kind: "disable" })),
-    answering(member, Auth.AuthStatus, async (_request, caller) => {
+    asyncRoute(member, Auth.AuthDisable, (_request, caller) => change(caller, { kind: "disable" })),
+    asyncRoute(member, Auth.AuthStatus, async (_request, caller) => {
       const { authRevision, enabled } = await query(caller, { kind: "status" });
       return { header: member.header(), enabled, authRevision };
     }),
-    answering(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
+    asyncRoute(member, Auth.Authenticate, async ({ name, password }, caller, call) => {
       if (Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) refuse(AUTH_FAILED);
       const { own } = member.identitiesOf(call);
       const attempt = attemptOf(password);
@@ -63,83 +63,83 @@ export function authRoutes(member: LocalMember): Route[] {
         () => !caller.isCanceled,
         attempt.legacyForm,
       );
-      const { enabled, ticket } = answerOf(member, result);
+      const { enabled, ticket } = unwrap(member, result);
       if (!enabled) refuse(AUTH_NOT_ENABLED);
       return { header: member.header(), token: ticket ?? refuse(AUTH_FAILED) };
     }),
-    answering(member, Auth.UserAdd, async (request, caller) => {
+    asyncRoute(member, Auth.UserAdd, async (request, caller) => {
       if (request.name === "") refuse(USER_EMPTY);
       const password = request.options?.no_password === true ? null : newPasswordOf(request);
       return change(caller, { kind: "userAdd", name: request.name, password });
     }),
-    answering(member, Auth.UserGet, async ({ name }, caller) => {
+    asyncRoute(member, Auth.UserGet, async ({ name }, caller) => {
       const { users } = await query(caller, { kind: "user", name });
       return { header: member.header(), roles: users.flatMap(({ roles }) => roles) };
     }),
-    answering(member, Auth.UserList, async (_request, caller) => {
+    asyncRoute(member, Auth.UserList, async (_request, caller) => {
       const { users } = await query(caller, { kind: "users" });
       return { header: member.header(), users: users.map(({ name }) => name) };
     }),
-    answering(member, Auth.UserDelete, ({ name }, caller) => change(caller, { kind: "userDelete", name })),
-    answering(member, Auth.UserChangePassword, async (request, caller) => {
+    asyncRoute(member, Auth.UserDelete, ({ name }, caller) => change(caller, { kind: "userDelete", name })),
+    asyncRoute(member, Auth.UserChangePassword, async (request, caller) => {
       const { name } = request;
       const { users } = await query(caller, { kind: "user", name });
       // In etcd, a user who was created without a password can never be given one.
       const password = users[0]?.hasPassword === true ? newPasswordOf(request) : null;
       return change(caller, { kind: "userPassword", name, password });
     }),
-    answering(member, Auth.UserGrantRole, ({ role, user }, caller) =>
+    asyncRoute(member, Auth.UserGrantRole, ({ role, user }, caller) =>
       change(caller, { kind: "userGrant", name: user, role }),
     ),
-    answering(member, Auth.UserRevokeRole, ({ name, role }, caller) =>
+    asyncRoute(member, Auth.UserRevokeRole, ({ name, role }, caller) =>
       change(caller, { kind: "userRevoke", name, role }),
     ),
-    answering(member, Auth.RoleAdd, async ({ name }, caller) =>
+    asyncRoute(member, Auth.RoleAdd, async ({ name }, caller) =>
       name === "" ? refuse(ROLE_EMPTY) : change(caller, { kind: "roleAdd", name }),
     ),
-    answering(member, Auth.RoleGet, async ({ role }, caller) => {
+    asyncRoute(member, Auth.RoleGet, async ({ role }, caller) => {
       const { roles } = await query(caller, { kind: "role", name: role });
       return {
         header: member.header(),
         perm: roles.flatMap(({ permissions }) => permissions.map((one) => toPermission(one, role))),
       };
     }),
-    answering(member, Auth.RoleList, async (_request, caller) => {
+    asyncRoute(member, Auth.RoleList, async (_request, caller) => {
       const { roles } = await query(caller, { kind: "roles" });
       return { header: member.header(), roles: roles.map(({ name }) => name) };
     }),
-    answering(member, Auth.RoleDelete, ({ role }, caller) =>
+    asyncRoute(member, Auth.RoleDelete, ({ role }, caller) =>
       change(caller, { kind: "roleDelete", name: role }),
     ),
-    answering(member, Auth.RoleGrantPermission, async ({ name, perm }, caller) => {
+    asyncRoute(member, Auth.RoleGrantPermission, async ({ name, perm }, caller) => {
       if (perm === null) refuse(NO_PERMISSION_GIVEN);
       const access = ACCESSES[perm.permType] ?? refuse(BAD_AUTH_MANAGEMENT);
       if (perm.key.length === 0) refuse(BAD_AUTH_MANAGEMENT);
-      const range = permitted(perm, BAD_AUTH_MANAGEMENT);
+      const range = permissionRange(perm, BAD_AUTH_MANAGEMENT);
       return change(caller, { kind: "roleAllow", name, permission: { access, range } });
     }),
-    answering(member, Auth.RoleRevokePermission, async (request, caller) => {
+    asyncRoute(member, Auth.RoleRevokePermission, async (request, caller) => {
       // The key may be empty here, because the native protocol can grant ranges that start at the empty key.
-      const range = permitted(request, PERMISSION_NOT_GRANTED);
-      const texts = { NOT_GRANTED: PERMISSION_NOT_GRANTED };
-      return change(caller, { kind: "roleDeny", name: request.role, range }, texts);
+      const range = permissionRange(request, PERMISSION_NOT_GRANTED);
+      const overrides = { NOT_GRANTED: PERMISSION_NOT_GRANTED };
+      return change(caller, { kind: "roleDeny", name: request.role, range }, overrides);
     }),
   ];
 }
 
-function answerOf<Answer extends object>(
+function unwrap<Answer extends object>(
   member: LocalMember,
   result: Answer | RequestRefusal,
-  texts: Texts = {},
+  overrides: ErrorOverrides = {},
 ): Answer {
   if (!("code" in result)) return result;
-  return refuse(texts[result.code] ?? member.statusOf(result));
+  return refuse(overrides[result.code] ?? member.statusOf(result));
 }
 
 function checkNames(asked: AuthChange | AuthQuery): void {
   const names = ["name" in asked ? asked.name : "", "role" in asked ? asked.role : ""];
   if (names.some((name) => Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX))
-    refuse(ownError(STATUS.invalidArgument, `a name has at most ${AUTH_NAME_BYTES_MAX} bytes`));
+    refuse(ownError(STATUS.invalidArgument, `a name must be at most ${AUTH_NAME_BYTES_MAX} bytes`));
 }
 
 function toPermission({ access, range: { end, start } }: Permission, role: string) {

@@ -16,8 +16,8 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   const { auth } = member.node;
   const needs: Readonly<Record<string, string | undefined>> = NEEDS.etcd;
   // If the operator restricts the node's own status to root, etcd's Status call is restricted too.
-  const isClosed = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
-  const listed = isClosed ? "root" : (needs[route.method.path] ?? "root");
+  const isRootOnly = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
+  const listed = isRootOnly ? "root" : (needs[route.method.path] ?? "root");
   // etcd rejects watches individually and keeps the stream open.
   const need = route.method === Watch.Watch ? "anybody" : listed;
 
@@ -41,16 +41,16 @@ export function guardLogin(member: LocalMember, route: Route): Route {
 
   const admitLater = async (call: Call<unknown>, found: Identity | Promise<Identity>): Promise<boolean> => {
     // The leader may have granted a role or disabled authentication in an entry not yet applied here.
-    const [identity, behind] = await Promise.all([found, auth.catchUp()]);
+    const [identity, catchUpError] = await Promise.all([found, auth.catchUp()]);
     const refusal = refusalOf(identity);
-    if (refusal !== null) call.fail(behind === null ? refusal : member.statusOf(behind));
+    if (refusal !== null) call.fail(catchUpError === null ? refusal : member.statusOf(catchUpError));
     call.context = identity;
     return !call.isOver;
   };
 
-  const whenAdmitted = (call: Call<unknown>, admitted: Promise<boolean>, goOn: () => void): void => {
+  const whenAdmitted = (call: Call<unknown>, admitted: Promise<boolean>, proceed: () => void): void => {
     admitted
-      .then((isAdmitted) => (isAdmitted ? goOn() : undefined))
+      .then((isAdmitted) => (isAdmitted ? proceed() : undefined))
       .catch((error: unknown) => call.fail(statusOfFailure(member, error)));
   };
 

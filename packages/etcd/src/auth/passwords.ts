@@ -4,7 +4,7 @@ import { AUTH_FAILED, ownError, refuse } from "../api/errors.js";
 import { STATUS } from "../grpc/status.js";
 import { NO_BYTES } from "../wire/index.js";
 
-const HALF_A_PAIR = /\p{Surrogate}/u;
+const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Validates a new password and returns its bytes. The node itself rejects an empty one. @throws {StatusError} */
 export function newPasswordOf(request: {
@@ -12,11 +12,11 @@ export function newPasswordOf(request: {
   readonly hashedPassword: string;
 }): Buffer {
   const invalid = (message: string): never => refuse(ownError(STATUS.invalidArgument, message));
-  if (request.hashedPassword !== "") invalid("a bcrypt hash cannot be taken: send the password");
+  if (request.hashedPassword !== "") invalid("bcrypt hashes are not supported: send the password itself");
   const bytes = bytesOf(request.password) ?? invalid("a password in JSON must be valid UTF-8");
   return bytes.length <= PASSWORD_BYTES_MAX
     ? bytes
-    : invalid(`a password has at most ${PASSWORD_BYTES_MAX} bytes`);
+    : invalid(`a password must be at most ${PASSWORD_BYTES_MAX} bytes`);
 }
 
 /** Returns a login's password and, if different, the bytes that 0.2.0 would have hashed. @throws {StatusError} */
@@ -28,5 +28,5 @@ export function attemptOf(given: string | Buffer): { password: Buffer; legacyFor
 }
 
 function bytesOf(password: string | Buffer): Buffer | null {
-  return typeof password === "string" && HALF_A_PAIR.test(password) ? null : Buffer.from(password);
+  return typeof password === "string" && LONE_SURROGATE.test(password) ? null : Buffer.from(password);
 }

@@ -1,6 +1,6 @@
 import { Op, memberChangeRequest, memberListRequest } from "@raftkv/protocol";
 import type { MemberInfo, MembersChange } from "@raftkv/protocol";
-import { answering } from "../api/caller.js";
+import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { BAD_URLS, MEMBER_NOT_FOUND, NOT_LEARNER, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -20,10 +20,10 @@ export function clusterRoutes(member: LocalMember): Route[] {
   const change = async (caller: Caller, asked: MembersChange): Promise<readonly MemberInfo[]> =>
     (await caller.ask(Op.memberChange, memberChangeRequest(1, 0, asked))).members;
   return [
-    answering(member, Cluster.MemberList, async ({ linearizable }, caller) =>
+    asyncRoute(member, Cluster.MemberList, async ({ linearizable }, caller) =>
       listed(linearizable ? await leadersList(caller) : member.node.members()),
     ),
-    answering(member, Cluster.MemberAdd, async ({ isLearner, peerURLs }, caller) => {
+    asyncRoute(member, Cluster.MemberAdd, async ({ isLearner, peerURLs }, caller) => {
       const name = newMemberName();
       const peer = addressOf(peerURLs);
       const members = await change(caller, {
@@ -39,15 +39,15 @@ export function clusterRoutes(member: LocalMember): Route[] {
         member: { ID: memberIdOf({ name, serverId: null }), peerURLs, isLearner },
       };
     }),
-    answering(member, Cluster.MemberRemove, async ({ ID }, caller) => {
+    asyncRoute(member, Cluster.MemberRemove, async ({ ID }, caller) => {
       const { name, serverId } = await find(caller, ID);
       return listed(await change(caller, { kind: "remove", name, serverId, force: false }));
     }),
-    answering(member, Cluster.MemberUpdate, async ({ ID, peerURLs }, caller) => {
+    asyncRoute(member, Cluster.MemberUpdate, async ({ ID, peerURLs }, caller) => {
       const { name } = await find(caller, ID);
       return listed(await change(caller, { kind: "update", name, peer: addressOf(peerURLs) }));
     }),
-    answering(member, Cluster.MemberPromote, async ({ ID }, caller) => {
+    asyncRoute(member, Cluster.MemberPromote, async ({ ID }, caller) => {
       const found = await find(caller, ID);
       if (!isLearnerToEtcd(found)) refuse(NOT_LEARNER);
       return listed(await change(caller, { kind: "promote", name: found.name, force: false }));

@@ -1,7 +1,7 @@
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { WatchEvent } from "@raftkv/node";
 import { prefixRange, singleKey } from "@raftkv/protocol";
-import { answering, carryOut } from "../api/caller.js";
+import { asyncRoute, runCall } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -17,20 +17,20 @@ import type { Id, LeaderKey, LeaderResponse } from "../wire/index.js";
 import {
   checkedPut,
   createdAt,
-  follow,
-  inQueue,
-  leave,
+  watchUntil,
+  withWaiter,
+  dequeue,
   prefixOf,
-  rangeToFollow,
+  watchRangeOf,
   waitForTurn,
-  waiters,
+  readQueueEnds,
 } from "./queue.js";
 
 /** Implements the services `v3lockpb.Lock` and `v3electionpb.Election`. */
 export function concurrencyRoutes(member: LocalMember): Route[] {
   // etcd serves these calls through an internal client, which drops an error's code and keeps its message.
-  const serve: typeof answering = (_member, method, answer) =>
-    answering(member, method, (request, caller, call) =>
+  const serve: typeof asyncRoute = (_member, method, answer) =>
+    asyncRoute(member, method, (request, caller, call) =>
       answer(request, caller, call).catch((error: unknown) => {
         const losesCode = error instanceof StatusError && error.code !== STATUS.unavailable;
         throw losesCode ? new StatusError({ code: STATUS.unknown, message: error.message }) : error;
@@ -38,9 +38,9 @@ export function concurrencyRoutes(member: LocalMember): Route[] {
     );
   return [
     serve(member, Lock.Lock, ({ lease, name }, caller) =>
-      inQueue(caller, { name, lease, value: NO_BYTES }, async (place) => {
-        const revision = (await waitForTurn(caller, place)) ?? fail("mutex: session is expired");
-        return { header: member.header(revision), key: place.key };
+      withWaiter(caller, { name, lease, value: NO_BYTES }, async (waiter) => {
+        const revision = (await waitForTurn(caller, waiter)) ?? fail("mutex: session is expired");
+        return { header: member.header(revision), key: waiter.key };
       }),
     ),
     serve(member, Lock.Unlock, async ({ key }, caller) => {
@@ -49,27 +49,28 @@ export function concurrencyRoutes(member: LocalMember): Route[] {
       return { header: member.header(revision) };
     }),
     serve(member, Election.Campaign, (request, caller) =>
-      inQueue(caller, request, async (place, hasOtherValue) => {
-        const leader = { name: request.name, key: place.key, rev: place.createRevision, lease: place.lease };
+      withWaiter(caller, request, async (waiter, hasOtherValue) => {
+        const { createRevision: rev, key, lease } = waiter;
+        const leader = { name: request.name, key, rev, lease };
         if (hasOtherValue) await proclaim(caller, leader, request.value);
         // Unlike etcd, we do not report a candidate whose lease has expired as elected: there would be two leaders.
-        if ((await waitForTurn(caller, place)) === null) fail("election: not leader");
-        return { header: member.header(place.revision), leader };
+        if ((await waitForTurn(caller, waiter)) === null) fail("election: not leader");
+        return { header: member.header(waiter.revision), leader };
       }),
     ),
     serve(member, Election.Proclaim, async ({ leader, value }, caller) => ({
-      header: member.header(await proclaim(caller, given(member, leader), value)),
+      header: member.header(await proclaim(caller, checkedLeaderKey(member, leader), value)),
     })),
     serve(member, Election.Leader, async ({ name }, caller) => {
-      const { entries, revision } = await waiters(caller, prefixOf(name));
+      const { entries, revision } = await readQueueEnds(caller, prefixOf(name));
       return leaderResponse(member, entries[0] ?? fail("election: no leader"), revision);
     }),
     serve(member, Election.Resign, async ({ leader }, caller) => {
-      const { key, rev } = given(member, leader);
-      return { header: member.header(await leave(caller, key, clamped(rev))) };
+      const { key, rev } = checkedLeaderKey(member, leader);
+      return { header: member.header(await dequeue(caller, key, clamped(rev))) };
     }),
     route(Election.Observe, ({ name }, call) =>
-      carryOut(member, call, (caller) => observe(caller, prefixOf(name), call)),
+      runCall(member, call, (caller) => observe(caller, prefixOf(name), call)),
     ),
   ];
 }
@@ -78,7 +79,7 @@ function fail(message: string): never {
   return refuse({ code: STATUS.unknown, message });
 }
 
-function given(member: LocalMember, leader: LeaderKey | null): LeaderKey {
+function checkedLeaderKey(member: LocalMember, leader: LeaderKey | null): LeaderKey {
   if (leader === null) return fail('"leader" field must be provided');
   checkKeys({ key: leader.key, range_end: NO_BYTES }, member.node.limits);
   return leader;
@@ -102,30 +103,30 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
 
 /** Streams each new leader and each value that it proclaims, until the client cancels. */
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
-  const tell = (entry: Entry, revision: number): boolean =>
+  const sendLeader = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
   // The entries must not escape this function, because they are views that keep whole pages in memory (C7).
-  const tellPresent = async () => {
-    const { entries, revision } = await waiters(caller, prefix);
+  const sendCurrentLeader = async () => {
+    const { entries, revision } = await readQueueEnds(caller, prefix);
     const [first] = entries;
     if (first === undefined) return { range: null, revision, hasRoom: true };
-    return { range: rangeToFollow(first.key), revision, hasRoom: tell(first, revision) };
+    return { range: watchRangeOf(first.key), revision, hasRoom: sendLeader(first, revision) };
   };
   for (;;) {
-    const { hasRoom, ...present } = await tellPresent();
+    const { hasRoom, ...present } = await sendCurrentLeader();
     if (!hasRoom && call.unsentBytes > 0) await caller.wait<void>((resolve) => (call.onDrain = resolve));
     let { range, revision } = present;
     const unsentBytes = (): number => call.unsentBytes;
     const isDeleted = ({ change }: WatchEvent): boolean => {
-      if (change.kind === "put") tell({ ...change, modRevision: change.revision }, change.revision);
+      if (change.kind === "put") sendLeader({ ...change, modRevision: change.revision }, change.revision);
       return change.kind === "delete";
     };
     // If the queue is empty, the first key to be created becomes the leader.
     const isFirst = (event: WatchEvent): boolean => {
-      if (!isDeleted(event)) [range, revision] = [rangeToFollow(event.change.key), event.change.revision];
+      if (!isDeleted(event)) [range, revision] = [watchRangeOf(event.change.key), event.change.revision];
       return true;
     };
-    if (range === null) await follow(caller, prefixRange(prefix), revision + 1, isFirst, unsentBytes);
-    if (range !== null) await follow(caller, range, revision + 1, isDeleted, unsentBytes);
+    if (range === null) await watchUntil(caller, prefixRange(prefix), revision + 1, isFirst, unsentBytes);
+    if (range !== null) await watchUntil(caller, range, revision + 1, isDeleted, unsentBytes);
   }
 }

@@ -18,9 +18,9 @@ import type { Id } from "../wire/index.js";
 
 /** The TTL of the lease that is granted to a waiter that supplies none. */
 const TTL_SECONDS = 60;
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
-export interface Place {
+export interface Waiter {
   readonly prefix: Buffer;
   readonly key: Buffer;
   readonly lease: Id;
@@ -30,11 +30,11 @@ export interface Place {
 }
 
 export function prefixOf(name: Uint8Array): Buffer {
-  return joined(name, "/");
+  return concatUnpooled(name, "/");
 }
 
 /** Concatenates outside Node's buffer pool, because a long-lived waiter would pin a whole pool block. */
-function joined(start: Uint8Array, end: string): Buffer {
+function concatUnpooled(start: Uint8Array, end: string): Buffer {
   const bytes = Buffer.allocUnsafeSlow(start.length + end.length);
   bytes.set(start);
   bytes.write(end, start.length, "latin1");
@@ -56,27 +56,27 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
  * Joins the queue, or reuses the lease's existing key, and runs `wait`. If `wait` fails or the client cancels, the key
  * is deleted. `hasOtherValue` is true if the key already existed with a different value.
  */
-export async function inQueue<Result>(
+export async function withWaiter<Result>(
   caller: Caller,
   { lease: given, name, value }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
-  wait: (place: Place, hasOtherValue: boolean) => Promise<Result>,
+  wait: (waiter: Waiter, hasOtherValue: boolean) => Promise<Result>,
 ): Promise<Result> {
   const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
   const prefix = prefixOf(name);
-  const key = joined(prefix, lease.toString(16));
+  const key = concatUnpooled(prefix, lease.toString(16));
   // These writes must outlive a cancel, because an orphaned key would block the queue until its lease expires.
-  const lasting = caller.lasting();
-  const { createRevision, hasOtherValue, revision } = await enter(lasting, key, value, lease);
+  const detached = caller.detached();
+  const { createRevision, hasOtherValue, revision } = await enqueue(detached, key, value, lease);
   try {
     return await wait({ prefix, key, lease, createRevision, revision }, hasOtherValue);
   } catch (error) {
-    await leave(lasting, key, createRevision).catch(() => null);
+    await dequeue(detached, key, createRevision).catch(() => null);
     throw error;
   }
 }
 
 /** Creates the key if it is missing. No part of the result is retained, since the caller may wait for days (C7). */
-async function enter(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
+async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
   const { results, revision } = await caller.write({
@@ -91,37 +91,37 @@ async function enter(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
 }
 
 /** Deletes the key unless it has been recreated since `createRevision`. Returns the store's revision. */
-export async function leave(caller: Caller, key: Uint8Array, createRevision: number): Promise<number> {
+export async function dequeue(caller: Caller, key: Uint8Array, createRevision: number): Promise<number> {
   const then = [{ kind: "delete", range: singleKey(key), wantPrevious: false } as const];
   const compares = [createdAt(key, createRevision)];
   return (await caller.write({ kind: "txn", compares, then, else: [] })).revision;
 }
 
 /** Waits until the waiter is first in the queue and returns that revision, or null if its own key was deleted. */
-export async function waitForTurn(caller: Caller, place: Place): Promise<number | null> {
+export async function waitForTurn(caller: Caller, waiter: Waiter): Promise<number | null> {
   for (;;) {
-    const { before, isThere, revision } = await lookAhead(caller, place);
-    if (!isThere) return null;
+    const { before, isQueued, revision } = await findPredecessor(caller, waiter);
+    if (!isQueued) return null;
     if (before === null) return revision;
-    await follow(caller, before, revision + 1, ({ change }) => change.kind === "delete");
+    await watchUntil(caller, before, revision + 1, ({ change }) => change.kind === "delete");
   }
 }
 
 /** Finds the waiter's predecessor. The entries are not returned, because they keep whole pages in memory (C7). */
-async function lookAhead(caller: Caller, place: Place) {
-  const { entries, revision } = await waiters(caller, place.prefix, place.createRevision);
-  const before = entries.findLast(({ createRevision }) => createRevision < place.createRevision);
-  const isThere = entries.at(-1)?.createRevision === place.createRevision;
-  return { before: before === undefined ? null : rangeToFollow(before.key), isThere, revision };
+async function findPredecessor(caller: Caller, waiter: Waiter) {
+  const { entries, revision } = await readQueueEnds(caller, waiter.prefix, waiter.createRevision);
+  const before = entries.findLast(({ createRevision }) => createRevision < waiter.createRevision);
+  const isQueued = entries.at(-1)?.createRevision === waiter.createRevision;
+  return { before: before === undefined ? null : watchRangeOf(before.key), isQueued, revision };
 }
 
-export function rangeToFollow(key: Uint8Array): KeyRange {
-  const end = joined(key, "\0");
+export function watchRangeOf(key: Uint8Array): KeyRange {
+  const end = concatUnpooled(key, "\0");
   return { start: end.subarray(0, -1), end };
 }
 
 /** Returns the queue's first key and its last two keys, among those created at or before `maxCreateRevision`. */
-export async function waiters(
+export async function readQueueEnds(
   caller: Caller,
   prefix: Uint8Array,
   maxCreateRevision = Number.MAX_SAFE_INTEGER,
@@ -140,7 +140,7 @@ export async function waiters(
 }
 
 /** Watches a range and passes each event to `isLast`, until `isLast` returns true or the watch cannot continue. */
-export async function follow(
+export async function watchUntil(
   caller: Caller,
   range: KeyRange,
   fromRevision: number,
@@ -164,9 +164,9 @@ export async function follow(
     denied: end,
   });
   // A node sends no events while it repairs its store. The next read then fails, and the client tries another member.
-  const looker = setInterval(() => {
+  const timer = setInterval(() => {
     if (caller.member.node.data() === null) end();
-  }, LOOK_MS);
+  }, CHECK_INTERVAL_MS);
   try {
     await caller.wait<void>((resolve, fail) => {
       finish = resolve;
@@ -180,7 +180,7 @@ export async function follow(
       if (typeof opened !== "number") fail(caller.member.statusOf(opened));
     });
   } finally {
-    clearInterval(looker);
+    clearInterval(timer);
     watches.close();
   }
 }

@@ -21,7 +21,7 @@ const JSON_FACTOR = 2;
 /** The parts of an HTTP/1.1 or HTTP/2 connection that a gateway call uses. */
 export interface GatewayCarrier extends ServedConnection {
   /** Records that body bytes arrived, and the cost of processing them. */
-  came(bytes: number, workBytes: number): void;
+  bodyReceived(bytes: number, workBytes: number): void;
   /** Resumes or pauses reading a request's body. */
   read(request: IncomingMessage, isWanted: boolean): void;
 }
@@ -75,7 +75,7 @@ export class GatewayCall extends ServedCall {
     this.#response.on("drain", () => this.drained());
     this.#request.on("data", (chunk: Buffer) => {
       if (this.#wantsRequests) this.#reader.append(chunk);
-      this.connection.came(chunk.length, (this.#wantsRequests ? WORK_OF_BYTE : 1) * chunk.length);
+      this.connection.bodyReceived(chunk.length, (this.#wantsRequests ? WORK_OF_BYTE : 1) * chunk.length);
       this.pump();
     });
     this.#request.on("end", () => {
@@ -88,7 +88,7 @@ export class GatewayCall extends ServedCall {
   pump(): void {
     let isWaiting: boolean;
     try {
-      isWaiting = this.#wantsRequests ? this.#handOverAll() : false;
+      isWaiting = this.#wantsRequests ? this.#dispatchAll() : false;
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.cancel({ code: STATUS.invalidArgument, message: error.message });
@@ -126,7 +126,7 @@ export class GatewayCall extends ServedCall {
   }
 
   protected finish(status: Status | null): void {
-    this.#wantNoMore();
+    this.#stopReading();
     // Discard the rest of the body, or a client that is still sending would never see the response.
     this.connection.read(this.#request, true);
     const response = this.#response;
@@ -142,44 +142,44 @@ export class GatewayCall extends ServedCall {
   }
 
   /** Dispatches the complete requests. Returns true if a request still has to wait. @throws {WireError} */
-  #handOverAll(): boolean {
+  #dispatchAll(): boolean {
     const isDuplex = this.method.kind === "duplex";
     while (this.#wantsRequests && this.#hasRequest()) {
-      if (!this.mayHandOver()) return true;
+      if (!this.mayDispatch()) return true;
       const json = this.#reader.take();
-      if (!isDuplex) this.#wantNoMore();
-      this.#handOverJson(json);
+      if (!isDuplex) this.#stopReading();
+      this.#dispatchJson(json);
     }
     if (!this.#wantsRequests || !this.#hasBodyEnded) return false;
     if (this.#reader.length > 0) throw new WireError("unexpected EOF");
-    if (!isDuplex && !this.mayHandOver()) return true;
-    this.#wantNoMore();
+    if (!isDuplex && !this.mayDispatch()) return true;
+    this.#stopReading();
     if (isDuplex) this.requestsEnded();
-    else this.#handOverJson({});
+    else this.#dispatchJson({});
     return false;
   }
 
   #hasRequest(): boolean {
     const hasObject = this.#reader.hasObject();
     const bytesMax = JSON_FACTOR * this.connection.shared.limits.messageBytes;
-    const namedBytes =
+    const declaredBytes =
       this.method.kind === "duplex" ? 0 : Number(this.#request.headers["content-length"] ?? 0);
-    const bytes = Math.max(namedBytes, this.#reader.objectBytes);
+    const bytes = Math.max(declaredBytes, this.#reader.objectBytes);
     if (bytes <= bytesMax) return hasObject;
     this.cancel(messageTooLarge(bytes, bytesMax));
     return false;
   }
 
-  #handOverJson(json: unknown): void {
+  #dispatchJson(json: unknown): void {
     const { messageBytes } = this.connection.shared.limits;
     const request = fromJson(this.method.request, json);
     const bytes = encodeBorrowed(this.method.request, request, 0).length;
     this.connection.worked(MESSAGE_WORK_BYTES);
     if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));
-    else this.handOver(request, bytes);
+    else this.dispatch(request, bytes);
   }
 
-  #wantNoMore(): void {
+  #stopReading(): void {
     this.#wantsRequests = false;
     this.#reader.clear();
   }

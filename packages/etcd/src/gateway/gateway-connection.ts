@@ -14,8 +14,8 @@ export class GatewayConnection extends ServedConnection {
   #call: GatewayCall | null = null;
   #wantsBody = true;
   /** The time since which the server has been waiting for more of the request body. */
-  #owesSinceMs = this.nowMs;
-  #isLeaving = false;
+  #bodyWaitSinceMs = this.nowMs;
+  #isClosing = false;
 
   get unsentBytes(): number {
     if (this.socket.destroyed) return 0;
@@ -36,7 +36,7 @@ export class GatewayConnection extends ServedConnection {
   /** `served` is undefined if the request's path has no route. */
   serve(request: IncomingMessage, response: ServerResponse, served: ServedRoute | undefined): void {
     this.nowMs = performance.now();
-    this.#owesSinceMs = this.nowMs;
+    this.#bodyWaitSinceMs = this.nowMs;
     this.#request = request;
     this.#responses.add(response);
     response.once("finish", () => this.#sent(response));
@@ -45,9 +45,9 @@ export class GatewayConnection extends ServedConnection {
     this.read(request, true);
   }
 
-  came(bytes: number, workBytes: number): void {
+  bodyReceived(bytes: number, workBytes: number): void {
     this.nowMs = performance.now();
-    if (this.#call?.isOver === false) this.#owesSinceMs = this.nowMs;
+    if (this.#call?.isOver === false) this.#bodyWaitSinceMs = this.nowMs;
     this.host.received(bytes);
     this.worked(workBytes);
   }
@@ -66,13 +66,14 @@ export class GatewayConnection extends ServedConnection {
   override look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     super.look(nowMs, wasAsleep, silenceMs);
     const call = this.#call;
-    const owes = this.#request?.complete === false && (call === null || call.isOver || call.isAwaitingBytes);
-    if (wasAsleep || !owes) this.#owesSinceMs = nowMs;
-    else if (nowMs - this.#owesSinceMs >= silenceMs) this.drop("the body of a request stays unfinished");
+    const isAwaitingBody =
+      this.#request?.complete === false && (call === null || call.isOver || call.isAwaitingBytes);
+    if (wasAsleep || !isAwaitingBody) this.#bodyWaitSinceMs = nowMs;
+    else if (nowMs - this.#bodyWaitSinceMs >= silenceMs) this.drop("its request body timed out");
   }
 
   override goAway(): void {
-    this.#isLeaving = true;
+    this.#isClosing = true;
     super.goAway();
     if (this.#responses.size === 0) this.socket.destroySoon();
   }
@@ -80,7 +81,7 @@ export class GatewayConnection extends ServedConnection {
   #sent(response: ServerResponse): void {
     this.#responses.delete(response);
     if (this.#responses.size > 0) return;
-    if (this.#isLeaving) this.socket.destroySoon();
+    if (this.#isClosing) this.socket.destroySoon();
     // Replace Node's 5 s idle timeout. Patroni polls every few seconds and fails if a close races with its request.
     else if (this.socket.timeout) this.socket.setTimeout(this.shared.limits.silenceMs);
   }

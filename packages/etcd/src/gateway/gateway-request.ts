@@ -16,7 +16,7 @@ export function gatewayCallOf(
   served: ServedRoute | undefined,
 ): GatewayCall | null {
   const refuse = (httpStatus: number, code: number, message: string): null => {
-    request.on("data", (chunk: Buffer) => connection.came(chunk.length, chunk.length));
+    request.on("data", (chunk: Buffer) => connection.bodyReceived(chunk.length, chunk.length));
     answerError(response, { code, message }, httpStatus);
     return null;
   };

@@ -49,9 +49,9 @@ export class JsonPieces {
     return text;
   }
 
-  #closeAt(place: number): string {
+  #closeAt(offset: number): string {
     let text = "";
-    while (this.#open.at(-1)?.end === place) text += this.#open.pop()?.last?.isList === true ? "]}" : "}";
+    while (this.#open.at(-1)?.end === offset) text += this.#open.pop()?.last?.isList === true ? "]}" : "}";
     return text;
   }
 }

@@ -89,14 +89,14 @@ export class JsonReader {
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw new WireError(`the request is no JSON: ${(error as Error).message}`);
+      throw new WireError(`the request is not valid JSON: ${(error as Error).message}`);
     }
   }
 
   #skipToObject(): void {
     const bytes = this.#bytes.view();
     const at = bytes.findIndex((byte) => !BETWEEN_VALUES.has(byte));
-    if (at >= 0 && bytes[at] !== OPEN_OBJECT) throw new WireError("the request is no JSON object");
+    if (at >= 0 && bytes[at] !== OPEN_OBJECT) throw new WireError("the request is not a JSON object");
     this.#bytes.drop(at < 0 ? bytes.length : at);
   }
 

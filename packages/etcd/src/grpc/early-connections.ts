@@ -28,15 +28,15 @@ export class EarlyConnections {
       serve();
       return;
     }
-    const goOn = (): void => {
+    const proceed = (): void => {
       clearTimeout(timer);
-      this.#waiting.delete(goOn);
-      socket.off("close", goOn);
+      this.#waiting.delete(proceed);
+      socket.off("close", proceed);
       if (!socket.destroyed) serve();
     };
-    const timer = setTimeout(goOn, this.#times.requestTimeoutMs);
-    this.#waiting.add(goOn);
-    socket.on("close", goOn);
+    const timer = setTimeout(proceed, this.#times.requestTimeoutMs);
+    this.#waiting.add(proceed);
+    socket.on("close", proceed);
   }
 
   /** The node starts ticking only after it has loaded its data. */
@@ -50,6 +50,6 @@ export class EarlyConnections {
   /** Releases all held connections, because the node has started or is shutting down. */
   release(): void {
     this.#hasStarted = true;
-    for (const goOn of this.#waiting) goOn();
+    for (const proceed of this.#waiting) proceed();
   }
 }

@@ -60,7 +60,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     const length = to - from - PREFIX_BYTES;
     const isAllOfIt =
       isEnd && this.#received === null && length >= 0 && bytes.readUInt32BE(from + 1) === length;
-    if (isAllOfIt && this.method.kind !== "duplex" && this.#fits(length) && this.mayHandOver()) {
+    if (isAllOfIt && this.method.kind !== "duplex" && this.#fits(length) && this.mayDispatch()) {
       this.#message(bytes[from] as number, bytes.subarray(from + PREFIX_BYTES, to));
       return;
     }
@@ -85,7 +85,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
   pump(): void {
     const received = this.#received;
     if (received === null) return;
-    while (this.#hasMessage(received) && this.mayHandOver()) {
+    while (this.#hasMessage(received) && this.mayDispatch()) {
       const bytes = received.view().subarray(0, this.#wantedBytes);
       received.drop(bytes.length);
       this.#leaveLong();
@@ -185,7 +185,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       } else throw error;
       return;
     }
-    this.handOver(request, bytes.length);
+    this.dispatch(request, bytes.length);
   }
 
   #askForMore(): void {

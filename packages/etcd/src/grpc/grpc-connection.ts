@@ -15,7 +15,7 @@ import type { Streams } from "../http2/streams.js";
 import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
-import { UNSHARED_WORK_BYTES } from "./served-call.js";
+import { CALL_WORK_BYTES } from "./served-call.js";
 import { CANCELED, ServedConnection } from "./served-connection.js";
 import type { Shared } from "./served-connection.js";
 import type { ServedRoute } from "./served-route.js";
@@ -106,8 +106,8 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     if (grownBytes > 0) this.host.received(grownBytes);
   }
 
-  came(bytes: number, workBytes: number): void {
-    this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
+  bodyReceived(bytes: number, workBytes: number): void {
+    this.nowMs = Math.max(this.nowMs, this.#http2.lastReadAtMs);
     this.host.received(bytes);
     this.worked(workBytes);
   }
@@ -148,7 +148,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     const timeoutMs = timeoutMsOf(headerValue(head.fields, "grpc-timeout"));
     if (Number.isNaN(timeoutMs))
       return this.#refuse(stream, { code: STATUS.internal, message: "malformed grpc-timeout" });
-    this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
+    this.nowMs = Math.max(this.nowMs, this.#http2.lastReadAtMs);
     const call = new GrpcCall(this, stream, head, served, this.nowMs + timeoutMs);
     this.began(call);
     if (this.#areCallsHeld) call.pause();
@@ -170,7 +170,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   onFault({ code, message }: ConnectionError): void {
     const kind =
-      code === ERROR.enhanceYourCalm ? "it passed a limit of HTTP/2" : "it broke the rules of HTTP/2";
+      code === ERROR.enhanceYourCalm ? "it exceeded an HTTP/2 limit" : "it violated the HTTP/2 protocol";
     this.host.cut(this, kind, `${kind}: ${message}`);
   }
 
@@ -179,13 +179,13 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   }
 
   #refuse(stream: Stream, status: Status): null {
-    this.worked(UNSHARED_WORK_BYTES);
+    this.worked(CALL_WORK_BYTES);
     this.streams.end(stream, trailersOf(status, false));
     return null;
   }
 
   #notGrpc(stream: Stream, head: RequestHead): StreamListener {
-    this.worked(UNSHARED_WORK_BYTES);
+    this.worked(CALL_WORK_BYTES);
     const served = this.#options.jsonRoute(head.path);
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const { refusal } = this.#options;
@@ -203,7 +203,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       stream,
       head,
     );
-    this.nowMs = Math.max(this.nowMs, this.#http2.heardAtMs);
+    this.nowMs = Math.max(this.nowMs, this.#http2.lastReadAtMs);
     this.#exchanges.set(exchange, null);
     exchange.response.once("close", () => {
       this.#exchanges.get(exchange)?.cancel(CANCELED);

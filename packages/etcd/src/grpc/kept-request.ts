@@ -8,7 +8,7 @@ import type { FieldLimits } from "./limits.js";
 const PART_BYTES = 96;
 
 /** These calls finish within the request timeout. Any other call may wait for days. */
-const BRIEF: ReadonlySet<Method> = new Set([...Object.values(KV), ...Object.values(Lease)]);
+const SHORT_LIVED: ReadonlySet<Method> = new Set([...Object.values(KV), ...Object.values(Lease)]);
 
 const SIZED_FIELDS = new WeakMap<MessageType<unknown>, readonly Field[]>();
 
@@ -32,11 +32,11 @@ export class KeptRequest {
   bytes = 0;
   isTooLarge = false;
   readonly #limits: FieldLimits;
-  readonly #isBrief: boolean;
+  readonly #isShortLived: boolean;
 
   constructor(method: Method, request: unknown, limits: FieldLimits) {
     this.#limits = limits;
-    this.#isBrief = BRIEF.has(method);
+    this.#isShortLived = SHORT_LIVED.has(method);
     this.#message(method.request, request as Record<string, unknown>);
   }
 
@@ -61,7 +61,7 @@ export class KeptRequest {
     else if (Buffer.isBuffer(value)) {
       if (value.length === 0) return NO_BYTES;
       this.#count(field, value.length);
-      if (!this.isTooLarge) return ownBytes(value, this.#isBrief);
+      if (!this.isTooLarge) return ownBytes(value, this.#isShortLived);
     }
     return value;
   }

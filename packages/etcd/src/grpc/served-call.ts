@@ -12,7 +12,7 @@ import type { Status } from "./status.js";
 const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The work charged for canceling, rejecting or opening a stream, which the node's request quotas do not cover. */
-export const UNSHARED_WORK_BYTES = 8 * 1024;
+export const CALL_WORK_BYTES = 8 * 1024;
 
 /** A canceled request smaller than this is released from the memory account immediately, to save a timer. */
 const LINGERING_BYTES_MIN = 4 * 1024;
@@ -26,7 +26,7 @@ export abstract class ServedCall implements Call<unknown> {
   readonly deadlineMs: number;
   isOver = false;
   /** The call's index in its connection's `Roster`. */
-  place = -1;
+  rosterIndex = -1;
   requestBytes = 0;
   context: unknown = null;
   onCancel: (() => void) | null = null;
@@ -45,7 +45,7 @@ export abstract class ServedCall implements Call<unknown> {
   }
 
   abstract metadata(name: string): string | null;
-  /** Dispatches the buffered requests for as long as `mayHandOver` allows. */
+  /** Dispatches the buffered requests for as long as `mayDispatch` allows. */
   abstract pump(): void;
   abstract beginInPieces(bytes: number): (piece: Uint8Array) => boolean;
   protected abstract write(response: unknown): boolean;
@@ -89,8 +89,8 @@ export abstract class ServedCall implements Call<unknown> {
   cancel(status: Status): void {
     if (this.isOver) return;
     const { onCancel } = this;
-    this.connection.worked(UNSHARED_WORK_BYTES);
-    this.#letGoLater();
+    this.connection.worked(CALL_WORK_BYTES);
+    this.#releaseMemoryLater();
     this.#close(status);
     if (onCancel !== null) this.#run(onCancel);
   }
@@ -98,17 +98,17 @@ export abstract class ServedCall implements Call<unknown> {
   /** Starts the call. The handler of a duplex call runs now, before the first request. */
   open(): void {
     const { open } = this.#served.route;
-    if (this.method.kind !== "unary") this.connection.worked(UNSHARED_WORK_BYTES);
+    if (this.method.kind !== "unary") this.connection.worked(CALL_WORK_BYTES);
     if (open !== null) this.#run(() => (this.#listener = open(this)));
   }
 
   /** Returns whether a request may be dispatched now. If not, `pump` is called when it is worth trying again. */
-  protected mayHandOver(): boolean {
+  protected mayDispatch(): boolean {
     if (this.isOver || this.#isPaused || this.unsentBytes > STREAM_UNSENT_BYTES_MAX) return false;
     return this.connection.admits(this);
   }
 
-  protected handOver(request: unknown, bytes: number): void {
+  protected dispatch(request: unknown, bytes: number): void {
     this.requestBytes = bytes;
     if (this.deadlineMs <= this.connection.nowMs) {
       this.cancel(DEADLINE_EXCEEDED);
@@ -139,7 +139,7 @@ export abstract class ServedCall implements Call<unknown> {
   #keep(request: unknown): boolean {
     const { kept, shared } = this.connection;
     const { bytes, isTooLarge } = new KeptRequest(this.method, request, shared.limits.fields);
-    this.#letGo();
+    this.#releaseMemory();
     const whyNoRoom = isTooLarge ? null : kept.whyNoRoom(bytes);
     if (!isTooLarge && whyNoRoom === null) {
       kept.take(bytes);
@@ -152,7 +152,7 @@ export abstract class ServedCall implements Call<unknown> {
     return false;
   }
 
-  #letGo(): void {
+  #releaseMemory(): void {
     this.connection.kept.give(this.#requestKeptBytes);
     this.#requestKeptBytes = 0;
   }
@@ -160,7 +160,7 @@ export abstract class ServedCall implements Call<unknown> {
   /**
    * Releases the charge after the request timeout, since a canceled request may stay in the node's queues until then.
    */
-  #letGoLater(): void {
+  #releaseMemoryLater(): void {
     const bytes = this.#requestKeptBytes;
     if (bytes < LINGERING_BYTES_MIN) return;
     this.#requestKeptBytes = 0;
@@ -180,7 +180,7 @@ export abstract class ServedCall implements Call<unknown> {
     if (error instanceof StatusError) this.cancel(error);
     else {
       this.connection.shared.onBug(error);
-      this.cancel({ code: STATUS.internal, message: "the call failed in the server, whose log says why" });
+      this.cancel({ code: STATUS.internal, message: "internal error: see the node's log" });
     }
   }
 
@@ -190,7 +190,7 @@ export abstract class ServedCall implements Call<unknown> {
     this.onCancel = null;
     this.onDrain = null;
     this.#listener = null;
-    this.#letGo();
+    this.#releaseMemory();
     this.#served.ended(status?.code ?? STATUS.ok);
     this.connection.ended(this);
     this.finish(status);

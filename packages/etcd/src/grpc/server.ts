@@ -49,10 +49,7 @@ export class EtcdServer implements ProtocolHandler {
       limits: serverLimits(options.options),
       streams: { open: 0 },
       onBug: (error) =>
-        options.logger.error(
-          { error: (error as Error).stack },
-          `a call of etcd's API failed: ${String(error)}`,
-        ),
+        options.logger.error({ error: (error as Error).stack }, `an etcd API call failed: ${String(error)}`),
     };
     for (const route of options.routes) {
       const served = new ServedRoute(route);

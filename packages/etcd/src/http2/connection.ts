@@ -61,7 +61,7 @@ export interface Http2Events {
 export class Http2Connection {
   readonly streams: Streams;
   /** The monotonic time at which bytes were last received. */
-  heardAtMs = performance.now();
+  lastReadAtMs = performance.now();
   readonly #socket: Duplex;
   readonly #limits: Http2Limits;
   readonly #events: Http2Events;
@@ -77,7 +77,7 @@ export class Http2Connection {
   #hasSettings = false;
   #pingedAtMs: number | null = null;
   /** A second GOAWAY must not name a higher stream ID than the first (RFC 9113, 6.8). */
-  #lastIdTold = Infinity;
+  #goAwayLastId = Infinity;
   #isHeld = false;
   #isPaused = false;
   #hasEnded = false;
@@ -86,7 +86,7 @@ export class Http2Connection {
     this.#socket = socket;
     this.#limits = limits;
     this.#events = events;
-    this.#dueAtMs = this.heardAtMs + limits.handshakeMs;
+    this.#dueAtMs = this.lastReadAtMs + limits.handshakeMs;
     this.#budget = new ControlBudget(limits.controlFrames, (frames) =>
       events.onWork(frames * CONTROL_WORK_BYTES),
     );
@@ -131,7 +131,7 @@ export class Http2Connection {
     ]);
     this.#writer.word(FRAME.windowUpdate, 0, CONNECTION_WINDOW_BYTES - FIRST_WINDOW_BYTES);
     this.#socket.on("data", (chunk: Buffer) => {
-      this.heardAtMs = performance.now();
+      this.lastReadAtMs = performance.now();
       this.#pingedAtMs = null;
       // Keep reading after the end, or the kernel would reset the connection before the client reads our last frames.
       if (this.#hasEnded) this.#events.onWork(chunk.length);
@@ -153,13 +153,13 @@ export class Http2Connection {
   flush(): void {
     this.#pings.release();
     this.#writer.flush();
-    if (this.streams.takesNoMore && this.streams.size === 0) this.#end();
+    if (this.streams.isDraining && this.streams.size === 0) this.#end();
   }
 
   /** Stops accepting streams, and closes the connection once the open streams have finished. */
   goAway(why: string): void {
-    if (this.streams.takesNoMore || this.#hasEnded) return;
-    this.streams.takesNoMore = true;
+    if (this.streams.isDraining || this.#hasEnded) return;
+    this.streams.isDraining = true;
     this.#sendGoAway(ERROR.none, why);
   }
 
@@ -168,13 +168,13 @@ export class Http2Connection {
     if (this.#hasEnded) {
       if (nowMs >= this.#dueAtMs) this.destroy();
     } else if (wasAsleep || this.#isHeld) this.#pingedAtMs = null;
-    else if (!this.#hasSettings) return nowMs >= this.#dueAtMs ? "no settings came in time" : null;
+    else if (!this.#hasSettings) return nowMs >= this.#dueAtMs ? "it sent no SETTINGS in time" : null;
     else if (this.#pingedAtMs !== null)
       return nowMs - this.#pingedAtMs >= silenceMs / 2 ? "it is silent" : null;
-    else if (nowMs - this.heardAtMs >= silenceMs / 2) {
+    else if (nowMs - this.lastReadAtMs >= silenceMs / 2) {
       this.#pingedAtMs = nowMs;
       this.#writer.frame(FRAME.ping, 0, 0, Buffer.alloc(8));
-    } else if (this.streams.takesNoMore) this.flush();
+    } else if (this.streams.isDraining) this.flush();
     return null;
   }
 
@@ -250,7 +250,7 @@ export class Http2Connection {
       const increment = read31(bytes, from);
       if (streamId !== 0) this.streams.onWindowUpdate(streamId, increment);
       else if (increment > 0) this.streams.sender.widen(increment);
-      else throw new ConnectionError(ERROR.protocol, "a window is widened by nothing");
+      else throw new ConnectionError(ERROR.protocol, "WINDOW_UPDATE has an increment of 0");
     } else if (type === FRAME.ping) {
       if ((flags & FLAG.ack) === 0)
         this.#pings.answer(bytes.subarray(from, to), this.streams.sender.dataFrames);
@@ -271,7 +271,7 @@ export class Http2Connection {
       const id = bytes.readUInt16BE(at);
       const value = bytes.readUInt32BE(at + 2);
       if (id === SETTING.initialWindowSize) this.streams.setSendWindow(value);
-      else if (id === SETTING.headerTableSize) this.#writer.owesTableSize = true;
+      else if (id === SETTING.headerTableSize) this.#writer.mustSendTableSize = true;
       else if (
         (id === SETTING.enablePush && value > 1) ||
         (id === SETTING.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24))
@@ -294,8 +294,8 @@ export class Http2Connection {
   }
 
   #sendGoAway(code: number, why: string): void {
-    this.#lastIdTold = Math.min(this.#lastIdTold, this.streams.lastId);
-    this.#writer.goAway(this.#lastIdTold, code, why);
+    this.#goAwayLastId = Math.min(this.#goAwayLastId, this.streams.lastId);
+    this.#writer.goAway(this.#goAwayLastId, code, why);
   }
 
   #end(): void {

@@ -16,7 +16,7 @@ export interface FrameWriterEvents {
 /** Buffers frames so that each event-loop turn needs only one write. An idle writer holds no buffer. */
 export class FrameWriter {
   /** True if the client has set its header table size, so our next block must announce ours (RFC 7541, 4.2). */
-  owesTableSize = false;
+  mustSendTableSize = false;
   readonly #socket: Writable;
   readonly #events: FrameWriterEvents;
   #filled: Buffer[] = [];
@@ -49,8 +49,8 @@ export class FrameWriter {
   }
 
   headers(streamId: number, headers: Buffer, isEnd: boolean): void {
-    let block = this.owesTableSize ? Buffer.concat([NO_TABLE, headers]) : headers;
-    this.owesTableSize = false;
+    let block = this.mustSendTableSize ? Buffer.concat([NO_TABLE, headers]) : headers;
+    this.mustSendTableSize = false;
     let type: number = FRAME.headers;
     let flags = isEnd ? FLAG.endStream : 0;
     while (block.length > FRAME_BYTES_MAX) {

@@ -47,7 +47,7 @@ export interface Frame {
 interface Shape {
   readonly name: string;
   /** True if the frame must belong to a stream, false if to the connection, and null if either is allowed. */
-  readonly isOfStream: boolean | null;
+  readonly needsStream: boolean | null;
   readonly fits: (bytes: number, flags: number) => boolean;
 }
 
@@ -55,27 +55,27 @@ const any = (): boolean => true;
 
 /** Indexed by frame type. */
 const SHAPES: readonly Shape[] = [
-  { name: "DATA", isOfStream: true, fits: any },
-  { name: "HEADERS", isOfStream: true, fits: any },
-  { name: "PRIORITY", isOfStream: true, fits: (bytes) => bytes === PRIORITY_BYTES },
-  { name: "RST_STREAM", isOfStream: true, fits: (bytes) => bytes === 4 },
+  { name: "DATA", needsStream: true, fits: any },
+  { name: "HEADERS", needsStream: true, fits: any },
+  { name: "PRIORITY", needsStream: true, fits: (bytes) => bytes === PRIORITY_BYTES },
+  { name: "RST_STREAM", needsStream: true, fits: (bytes) => bytes === 4 },
   {
     name: "SETTINGS",
-    isOfStream: false,
+    needsStream: false,
     fits: (bytes, flags) => ((flags & FLAG.ack) === 0 ? bytes % SETTING_BYTES : bytes) === 0,
   },
-  { name: "PUSH_PROMISE", isOfStream: true, fits: any },
-  { name: "PING", isOfStream: false, fits: (bytes) => bytes === 8 },
-  { name: "GOAWAY", isOfStream: false, fits: (bytes) => bytes >= 8 },
-  { name: "WINDOW_UPDATE", isOfStream: null, fits: (bytes) => bytes === 4 },
-  { name: "CONTINUATION", isOfStream: true, fits: any },
+  { name: "PUSH_PROMISE", needsStream: true, fits: any },
+  { name: "PING", needsStream: false, fits: (bytes) => bytes === 8 },
+  { name: "GOAWAY", needsStream: false, fits: (bytes) => bytes >= 8 },
+  { name: "WINDOW_UPDATE", needsStream: null, fits: (bytes) => bytes === 4 },
+  { name: "CONTINUATION", needsStream: true, fits: any },
 ];
 
 /** @throws {ConnectionError} if the frame's size or stream ID is invalid for its type. */
 export function checkShape({ type, flags, streamId, from, to }: Frame): void {
   const shape = SHAPES[type];
   if (shape === undefined) return;
-  if (shape.isOfStream === (streamId === 0))
+  if (shape.needsStream === (streamId === 0))
     throw new ConnectionError(ERROR.protocol, `${shape.name} came on stream ${streamId}`);
   if (!shape.fits(to - from, flags))
     throw new ConnectionError(ERROR.frameSize, `${shape.name} came with ${to - from} bytes`);

@@ -14,7 +14,7 @@ export class HeaderBlocks {
   /** The stream whose block is unfinished, or 0. */
   #streamId = 0;
   #isEnd = false;
-  #isSound = true;
+  #isValid = true;
 
   constructor(streams: Streams, bytesMax: number) {
     this.#streams = streams;
@@ -52,11 +52,11 @@ export class HeaderBlocks {
     stripPadding(frame);
     this.#streamId = frame.streamId;
     this.#isEnd = (frame.flags & FLAG.endStream) !== 0;
-    this.#isSound = true;
+    this.#isValid = true;
     if ((frame.flags & FLAG.priority) === 0) return;
     if (frame.to - frame.from < PRIORITY_BYTES)
       throw new ConnectionError(ERROR.frameSize, "HEADERS is too short");
-    this.#isSound = read31(frame.bytes, frame.from) !== frame.streamId;
+    this.#isValid = read31(frame.bytes, frame.from) !== frame.streamId;
     frame.from += PRIORITY_BYTES;
   }
 
@@ -65,7 +65,7 @@ export class HeaderBlocks {
     this.#streamId = 0;
     const fields = this.#decoder.decode(bytes, from, to);
     const { listBytes } = this.#decoder;
-    this.#streams.onHeaders(id, fields, listBytes, this.#isEnd, this.#isSound);
+    this.#streams.onHeaders(id, fields, listBytes, this.#isEnd, this.#isValid);
     return listBytes;
   }
 }

@@ -37,7 +37,7 @@ export class HeaderDecoder {
     while (this.#at < to) {
       const first = bytes[this.#at] as number;
       if ((first & 0xe0) === 0x20) {
-        if (fields.length > 0) throw new CompressionError("the table's size changes behind a header");
+        if (fields.length > 0) throw new CompressionError("a table size update follows a header");
         this.#resize(this.#integer(bytes, to, 0x1f));
         continue;
       }

@@ -10,13 +10,13 @@ export interface HeaderField {
 
 const NAME = /^:?[!-9;-@[-~]+$/;
 const BAD_VALUE = /[\0\r\n]|^[ \t]|[ \t]$/;
-const OF_HTTP_1 = new Set(["connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade"]);
+const HTTP1_ONLY = new Set(["connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade"]);
 
 export function headerField(name: string, value: string): HeaderField {
   const isAllowed =
     NAME.test(name) &&
     !BAD_VALUE.test(value) &&
-    !OF_HTTP_1.has(name) &&
+    !HTTP1_ONLY.has(name) &&
     (name !== "te" || value === "trailers");
   return { name, value, size: name.length + value.length + 32, isAllowed };
 }

@@ -12,14 +12,14 @@ const CODE_BITS = [
   19, 21, 26, 27, 27, 26, 27, 24, 21, 21, 26, 26, 28, 27, 27, 27, 20, 24, 20, 21, 22, 21, 21, 23, 22, 22, 25,
   25, 24, 24, 26, 23, 26, 27, 26, 26, 27, 27, 27, 27, 27, 28, 27, 27, 27, 27, 27, 26, 30,
 ];
-const END_MARK = 256;
+const EOS = 256;
 
 /**
  * The decoding tree. The Huffman code is canonical, so the code lengths determine it. The children of a node are
  * at `2 * node` and `2 * node + 1`. A negative child is a leaf that holds the bitwise complement of its symbol.
  */
 const TREE = ((): Int16Array => {
-  const tree = new Int16Array(2 * END_MARK);
+  const tree = new Int16Array(2 * EOS);
   const words = CODE_BITS.map((bits, symbol) => ({ bits, symbol })).sort((a, b) => a.bits - b.bits);
   let nodes = 1;
   let code = -1;
@@ -49,7 +49,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string {
       node = TREE[2 * node + ((byte >> bit) & 1)] as number;
       openBits += 1;
       if (node > 0) continue;
-      if (~node === END_MARK) throw new CompressionError("a string holds the end mark");
+      if (~node === EOS) throw new CompressionError("a string holds the end mark");
       text[length++] = ~node;
       node = 0;
       openBits = 0;

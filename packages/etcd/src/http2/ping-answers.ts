@@ -30,7 +30,7 @@ export class PingAnswers {
     if (!mayWait) this.release();
     else if (!this.#isTimed) {
       this.#isTimed = true;
-      setTimeout(this.#timeIsOver, WAIT_MS_MAX).unref();
+      setTimeout(this.#onTimeout, WAIT_MS_MAX).unref();
     }
   }
 
@@ -40,7 +40,7 @@ export class PingAnswers {
     this.#held = null;
   }
 
-  readonly #timeIsOver = (): void => {
+  readonly #onTimeout = (): void => {
     this.#isTimed = false;
     this.release();
   };

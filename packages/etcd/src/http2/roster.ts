@@ -1,10 +1,10 @@
-export interface Listed {
+export interface RosterItem {
   /** The item's index in its roster, or -1 if it is not in one. */
-  place: number;
+  rosterIndex: number;
 }
 
 /** An unordered set of short-lived items. A `Set` would retain deleted items in its old tables (see `ByNumber`). */
-export class Roster<Item extends Listed> {
+export class Roster<Item extends RosterItem> {
   readonly #items: Item[] = [];
 
   get size(): number {
@@ -12,17 +12,17 @@ export class Roster<Item extends Listed> {
   }
 
   add(item: Item): void {
-    item.place = this.#items.push(item) - 1;
+    item.rosterIndex = this.#items.push(item) - 1;
   }
 
   delete(item: Item): void {
-    if (item.place < 0) return;
+    if (item.rosterIndex < 0) return;
     const last = this.#items.pop() as Item;
     if (last !== item) {
-      last.place = item.place;
-      this.#items[item.place] = last;
+      last.rosterIndex = item.rosterIndex;
+      this.#items[item.rosterIndex] = last;
     }
-    item.place = -1;
+    item.rosterIndex = -1;
   }
 
   /** Returns a copy, so the roster may be modified during iteration. */

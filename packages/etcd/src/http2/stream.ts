@@ -21,7 +21,7 @@ export class Stream {
   hasRequestEnded = false;
   isClosed = false;
   /** The stream's index in its `Roster`. */
-  place = -1;
+  rosterIndex = -1;
   /** Window updates minus bytes sent. The send window is this plus the client's current initial window size. */
   sendCredit = 0;
   /** The data waiting for window or socket space, starting at index `queueAt`. */

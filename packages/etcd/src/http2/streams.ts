@@ -36,7 +36,7 @@ export class Streams {
   /** The highest stream ID that the client has used. */
   lastId = 0;
   /** True after GOAWAY has been sent. New streams are then refused. */
-  takesNoMore = false;
+  isDraining = false;
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
   readonly #open = new ByNumber<Stream>();
@@ -46,12 +46,12 @@ export class Streams {
   #lastResetId = 0;
   #hasSkippedIds = false;
   /** Extra window allowed until the client acknowledges our SETTINGS, since it may still assume the default size. */
-  #overdraftBytes: number;
+  #windowSlackBytes: number;
 
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#writer = options.writer;
-    this.#overdraftBytes = Math.max(0, FIRST_WINDOW_BYTES - options.windowBytes);
+    this.#windowSlackBytes = Math.max(0, FIRST_WINDOW_BYTES - options.windowBytes);
     this.sender = new Sender(options.writer, options.budget, (stream) => this.#responseSent(stream));
   }
 
@@ -90,7 +90,7 @@ export class Streams {
   }
 
   settingsAcknowledged(): void {
-    this.#overdraftBytes = 0;
+    this.#windowSlackBytes = 0;
   }
 
   setSendWindow(bytes: number): void {
@@ -98,18 +98,18 @@ export class Streams {
     this.sender.setStreamWindow(bytes, this.#roster.all());
   }
 
-  /** `isSound` is false if the frame's priority field makes the stream depend on itself. */
-  onHeaders(id: number, fields: HeaderField[], bytes: number, isEnd: boolean, isSound: boolean): void {
+  /** `isValid` is false if the frame's priority field makes the stream depend on itself. */
+  onHeaders(id: number, fields: HeaderField[], bytes: number, isEnd: boolean, isValid: boolean): void {
     if (id % 2 === 0) throw new ConnectionError(ERROR.protocol, `a client may not begin stream ${id}`);
     if (id <= this.lastId) {
-      this.#onTrailers(id, isEnd && isSound && areTrailers(fields));
+      this.#onTrailers(id, isEnd && isValid && areTrailers(fields));
       return;
     }
     if (id > this.lastId + 2) this.#hasSkippedIds = true;
     this.lastId = id;
-    const head = isSound ? requestHeadOf(fields, bytes) : null;
+    const head = isValid ? requestHeadOf(fields, bytes) : null;
     if (head === null) this.#refuse(id, ERROR.protocol);
-    else if (this.takesNoMore || this.#open.size >= this.#options.streamsMax)
+    else if (this.isDraining || this.#open.size >= this.#options.streamsMax)
       this.#refuse(id, ERROR.refusedStream);
     else {
       const stream = new Stream(id, head, this.#options.windowBytes);
@@ -136,7 +136,7 @@ export class Streams {
     if (frame.from === frame.to && !isEnd) this.#options.budget.spend();
     stream.receiveWindow -= windowBytes;
     if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
-    else if (windowBytes > 0 && stream.receiveWindow < -this.#overdraftBytes)
+    else if (windowBytes > 0 && stream.receiveWindow < -this.#windowSlackBytes)
       this.#fault(stream, ERROR.flowControl);
     else this.#deliver(stream, frame.bytes, frame.from, frame.to, isEnd);
   }

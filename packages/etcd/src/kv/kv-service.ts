@@ -1,7 +1,7 @@
 import type { CommandResult } from "@raftkv/fsm";
 import { isReadOnly, writesTwice } from "@raftkv/protocol";
 import type { KeyRange, Txn } from "@raftkv/protocol";
-import { accepted, answering, carryOut, statusOfFailure } from "../api/caller.js";
+import { accepted, asyncRoute, runCall, statusOfFailure } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, ownError, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -35,21 +35,21 @@ export function kvRoutes(member: LocalMember): Route[] {
       checkRange(request);
       refuseUnderAlarm(member, false);
       if (request.range_end.length === 0) member.linkOf(call).query(new KeyRead(member, request, call));
-      else carryOut(member, call, (caller) => ranges.answer(caller, request, call));
+      else runCall(member, call, (caller) => ranges.answer(caller, request, call));
     }),
     route(KV.Put, (request, call) => {
       checkPut(request, member.node.limits);
       checkWrite(member, call, true);
-      if (request.prev_kv) carryOut(member, call, async (caller) => call.reply(await swap(caller, request)));
+      if (request.prev_kv) runCall(member, call, async (caller) => call.reply(await swap(caller, request)));
       else member.linkOf(call).write(putOf(request), 0, new PutAnswer(member, call));
     }),
     route(KV.DeleteRange, (request, call) => {
       checkKeys(request, member.node.limits);
       checkWrite(member, call, false);
-      carryOut(member, call, (caller) => deleteRange(request, caller, call, ranges));
+      runCall(member, call, (caller) => deleteRange(request, caller, call, ranges));
     }),
-    route(KV.Txn, (request, call) => carryOut(member, call, (caller) => txn(request, caller, call, ranges))),
-    answering(member, KV.Compact, async ({ revision }, caller) => {
+    route(KV.Txn, (request, call) => runCall(member, call, (caller) => txn(request, caller, call, ranges))),
+    asyncRoute(member, KV.Compact, async ({ revision }, caller) => {
       refuseUnderAlarm(member, false);
       if (revision > 0) await caller.write({ kind: "compact", revision: clamped(revision) });
       else {
@@ -103,7 +103,7 @@ async function deleteRange(
     const response = { header: member.header(revision), deleted };
     const before = deleted > 0 ? revision - 1 : revision;
     await ranges
-      .answerOfMany(caller, call, (read) => deletePieces(request, response, before, read))
+      .answerFromRanges(caller, call, (read) => deletePieces(request, response, before, read))
       .catch((error: unknown) => refuseAfterWrite(member, revision, error));
     return;
   }
@@ -152,7 +152,7 @@ async function txn(
     return;
   }
   const revisions = { before: revisionBefore(result), after: result.revision };
-  const answered = ranges.answerOfMany(caller, call, (read) => split.pieces(response, revisions, read));
+  const answered = ranges.answerFromRanges(caller, call, (read) => split.pieces(response, revisions, read));
   await (writes
     ? answered.catch((error: unknown) => refuseAfterWrite(member, result.revision, error))
     : answered);
@@ -163,7 +163,7 @@ async function txn(
  */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
-  const text = `the request was carried out at revision ${revision}, but its answer is lost: ${message}`;
+  const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;
   return refuse(ownError(STATUS.unknown, text));
 }
 

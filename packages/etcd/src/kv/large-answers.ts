@@ -27,7 +27,7 @@ export interface Revisions {
 /** A transaction, split into the part that the state machine executes and the reads that are served from history. */
 export class SplitTxn {
   readonly #request: TxnRequest;
-  readonly #later = new Map<RequestOp, keyof Revisions>();
+  readonly #deferred = new Map<RequestOp, keyof Revisions>();
 
   constructor(request: TxnRequest) {
     this.#request = request;
@@ -51,7 +51,7 @@ export class SplitTxn {
     const ofOperation = async (op: RequestOp, short: Init<ResponseOp>): Promise<Uint8Array[]> => {
       if (op.request_txn !== null)
         return field(TAG.txn, await ofTxn(op.request_txn, short.response_txn as Init<TxnResponse>));
-      const when = this.#later.get(op);
+      const when = this.#deferred.get(op);
       if (when === undefined) return [encode(ResponseOp, short)];
       const revision = revisions[when];
       if (op.request_range !== null) {
@@ -77,9 +77,9 @@ export class SplitTxn {
       const range = ranges[at] ?? null;
       if (range === null || (op.request_put ?? op.request_delete_range)?.prev_kv === false) continue;
       const isTouched = (other: KeyRange | null): boolean => other !== null && overlap(range, other);
-      const isOfPast = (op.request_range?.revision ?? 0) > 0;
-      if (isOfPast || !written.slice(0, at).some(isTouched)) this.#later.set(op, "before");
-      else if (!written.slice(at).some(isTouched)) this.#later.set(op, "after");
+      const isHistorical = (op.request_range?.revision ?? 0) > 0;
+      if (isHistorical || !written.slice(0, at).some(isTouched)) this.#deferred.set(op, "before");
+      else if (!written.slice(at).some(isTouched)) this.#deferred.set(op, "after");
     }
   }
 
@@ -87,7 +87,7 @@ export class SplitTxn {
     const stripped = (op: RequestOp): RequestOp => {
       const { request_delete_range: deletion, request_put: put, request_range: get, request_txn: txn } = op;
       if (txn !== null) return { ...op, request_txn: this.#stripped(txn) };
-      if (!this.#later.has(op)) return op;
+      if (!this.#deferred.has(op)) return op;
       return {
         request_range: get && { ...get, range_end: NO_BYTES, count_only: true },
         request_put: put && { ...put, prev_kv: false },

@@ -75,7 +75,7 @@ export class KeyRead implements Read<Entry | null> {
   }
 
   refused(refusal: RequestRefusal): void {
-    if (this.#member.readsLater(this.#call, refusal, this)) return;
+    if (this.#member.retryReadLater(this.#call, refusal, this)) return;
     this.#call.fail(this.#member.statusOf(refusal));
   }
 }

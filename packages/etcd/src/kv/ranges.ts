@@ -9,8 +9,8 @@ import { STATUS } from "../grpc/status.js";
 import { LeaseIds } from "../lease/lease-ids.js";
 import { RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
 import type { RangeRequest } from "../wire/index.js";
-import { AnswerRoom } from "./answer-room.js";
-import type { Room } from "./answer-room.js";
+import { ResponseMemory } from "./response-memory.js";
+import type { Reservation } from "./response-memory.js";
 import { encodeList } from "./encode-list.js";
 import { rangeOf, toKeyValue } from "./keys.js";
 import type { ReadRange } from "./large-answers.js";
@@ -26,14 +26,14 @@ const ENTRY_BYTES = 256;
 const PIECE_BYTES = 1024 * 1024;
 
 /** Thrown when a response must discard its first page and wait for memory. */
-const NO_ROOM = new Error("there is no room for another large answer");
+const NO_MEMORY = new Error("there is no room for another large answer");
 
 interface Job {
   readonly caller: Caller;
   readonly request: RangeRequest;
   readonly range: KeyRange;
   readonly scan: RangeScan;
-  readonly room: Room;
+  readonly reservation: Reservation;
   readonly pieces: Uint8Array[];
   /** The memory used by the earlier ranges of the same response. */
   readonly bytesBefore: number;
@@ -50,11 +50,11 @@ interface Totals {
 /** Serves range requests of any size without blocking the event loop for long. */
 export class Ranges {
   readonly #counts = new RangeCounts();
-  readonly #room: AnswerRoom;
+  readonly #memory: ResponseMemory;
   readonly #bytesMax: number;
 
   constructor(options: ResolvedNodeOptions) {
-    this.#room = new AnswerRoom(options.etcdResponseBytes);
+    this.#memory = new ResponseMemory(options.etcdResponseBytes);
     this.#bytesMax = options.etcdResponseBytes;
   }
 
@@ -65,48 +65,49 @@ export class Ranges {
       !request.serializable,
       clamped(request.revision),
     );
-    const room = this.#room.enter();
+    const reservation = this.#memory.reserve();
     try {
       const pieces = [encode(RangeResponse, { header: caller.member.header(scan.latestRevision) })];
       try {
         const range = rangeOf(request);
-        const job = { caller, request, scan, room, pieces, bytesBefore: 0, isAdmitted: false };
+        const job = { caller, request, scan, reservation, pieces, bytesBefore: 0, isAdmitted: false };
         if (range !== null) pieces.push(encode(RangeResponse, await this.#readInTurn({ ...job, range })));
       } finally {
         scan.release();
       }
-      this.#room.made(room);
+      this.#memory.finish(reservation);
       await sendPieces(caller, call, pieces);
     } finally {
-      this.#room.leave(room);
+      this.#memory.release(reservation);
     }
   }
 
   /** Sends a response that `make` assembles from several ranges, each at a revision that this member has applied. */
-  async answerOfMany(
+  async answerFromRanges(
     caller: Caller,
     call: Call<unknown>,
     make: (read: ReadRange) => Promise<Uint8Array[]>,
   ): Promise<void> {
-    const room = this.#room.enter();
+    const reservation = this.#memory.reserve();
     try {
       const all = await make(async (request) => {
         const range = rangeOf(request);
         if (range === null) return [];
         const scan = await RangeScan.begin(caller, range, false, request.revision);
         const pieces: Uint8Array[] = [];
-        const job = { caller, request, range, scan, room, pieces };
+        const job = { caller, request, range, scan, reservation, pieces };
         try {
-          const totals = await this.#readInTurn({ ...job, bytesBefore: room.bytes, isAdmitted: false });
+          const bytesBefore = reservation.bytes;
+          const totals = await this.#readInTurn({ ...job, bytesBefore, isAdmitted: false });
           return [...pieces, encode(RangeResponse, totals)];
         } finally {
           scan.release();
         }
       });
-      this.#room.made(room);
+      this.#memory.finish(reservation);
       await sendPieces(caller, call, all);
     } finally {
-      this.#room.leave(room);
+      this.#memory.release(reservation);
     }
   }
 
@@ -115,7 +116,7 @@ export class Ranges {
     try {
       return await this.#read(job);
     } catch (error) {
-      if (error !== NO_ROOM) throw error;
+      if (error !== NO_MEMORY) throw error;
     }
     job.pieces.length = length;
     await this.#grow(job, 0, false);
@@ -184,21 +185,21 @@ export class Ranges {
 
   /** Records that this range now uses `ownBytes`, and waits until there is memory for its next page. */
   async #grow(job: Job, ownBytes: number, isLast: boolean): Promise<void> {
-    const { bytesBefore, caller, isAdmitted, room } = job;
+    const { bytesBefore, caller, isAdmitted, reservation } = job;
     const bytes = bytesBefore + ownBytes;
     job.isAdmitted = true;
     if (bytes > this.#bytesMax) tooLarge(this.#bytesMax);
-    this.#room.resize(room, bytes);
-    if ((isLast && bytesBefore === 0) || this.#room.mayGrow(room)) return;
-    if (!isAdmitted) throw NO_ROOM;
+    this.#memory.resize(reservation, bytes);
+    if ((isLast && bytesBefore === 0) || this.#memory.mayGrow(reservation)) return;
+    if (!isAdmitted) throw NO_MEMORY;
     await caller.wait<void>((resolve) => {
-      room.goOn = resolve;
+      reservation.proceed = resolve;
     });
   }
 }
 
 function tooLarge(bytesMax: number): never {
-  const text = `the answer takes more than ${bytesMax} bytes: read the range in pages, or raise --etcd-response-bytes`;
+  const text = `the response exceeds ${bytesMax} bytes: read the range in pages, or raise --etcd-response-bytes`;
   return refuse(ownError(STATUS.resourceExhausted, text));
 }
 

@@ -9,7 +9,7 @@ const AT_ONCE_BYTES = 4 * 1024 * 1024;
 /** Converting to JSON is slow, so only about this many bytes are converted per event-loop turn. */
 const JSON_TURN_BYTES = 128 * 1024;
 /** The call fails after this many consecutive checks find that the client has read nothing. */
-const LOOKS = 4;
+const IDLE_CHECKS_MAX = 4;
 
 /**
  * Sends one response and ends the call. A large response is sent only as fast as the client reads it, because the node
@@ -37,21 +37,19 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Ui
 /** Waits for a drain, and fails if the client stops reading. It counts checks, not time, since the node may stall. */
 async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
   const { clientSilenceMs } = caller.member.node.options;
-  let looker: ReturnType<typeof setInterval> | undefined;
+  let timer: ReturnType<typeof setInterval> | undefined;
   try {
     await caller.wait<void>((resolve, fail) => {
-      let [unsentBytes, idleLooks] = [call.unsentBytes, 0];
+      let [unsentBytes, idleChecks] = [call.unsentBytes, 0];
       call.onDrain = resolve;
-      looker = setInterval(() => {
-        idleLooks = call.unsentBytes < unsentBytes ? 0 : idleLooks + 1;
+      timer = setInterval(() => {
+        idleChecks = call.unsentBytes < unsentBytes ? 0 : idleChecks + 1;
         unsentBytes = call.unsentBytes;
-        if (idleLooks >= LOOKS)
-          fail(
-            ownError(STATUS.resourceExhausted, `nothing of the answer was read for ${clientSilenceMs} ms`),
-          );
-      }, clientSilenceMs / LOOKS);
+        if (idleChecks >= IDLE_CHECKS_MAX)
+          fail(ownError(STATUS.resourceExhausted, `the client stopped reading for ${clientSilenceMs} ms`));
+      }, clientSilenceMs / IDLE_CHECKS_MAX);
     });
   } finally {
-    clearInterval(looker);
+    clearInterval(timer);
   }
 }

@@ -15,7 +15,7 @@ interface Renewal {
   readonly login: Login;
   readonly id: Id;
   /** The callbacks to run once this renewal has been answered. */
-  readonly behind: (() => void)[];
+  readonly onAnswered: (() => void)[];
 }
 
 /**
@@ -40,7 +40,7 @@ export class KeepAlives {
     return {
       onRequest: ({ ID }) => {
         stream.asked();
-        const renewal = { stream, login, id: ID, behind: [] };
+        const renewal = { stream, login, id: ID, onAnswered: [] };
         this.#waiting.push(renewal);
         this.#unanswered.set(ID, renewal);
         this.#sendSoon();
@@ -52,7 +52,7 @@ export class KeepAlives {
   /** Waits for the lease's pending renewal. As in etcd, a revoke must not overtake a renewal and make it fail. */
   async whenAnswered(id: Id): Promise<void> {
     const renewal = this.#unanswered.get(id);
-    if (renewal !== undefined) await new Promise<void>((resolve) => renewal.behind.push(resolve));
+    if (renewal !== undefined) await new Promise<void>((resolve) => renewal.onAnswered.push(resolve));
   }
 
   #sendSoon(): void {
@@ -78,7 +78,7 @@ export class KeepAlives {
       if (left > 0) return;
       for (const renewal of taken) {
         if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
-        for (const resolve of renewal.behind) resolve();
+        for (const resolve of renewal.onAnswered) resolve();
       }
       this.#isBusy = false;
       this.#sendSoon();

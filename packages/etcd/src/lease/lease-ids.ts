@@ -13,7 +13,7 @@ const PLAIN_IDS = 2 ** 51;
 /** The write has succeeded, so the usual errors, which imply that nothing was written, would be misleading. */
 const ID_NOT_KNOWN = ownError(
   STATUS.unknown,
-  "the request was carried out, but its answer is lost: this member is behind, and lacks the id of a lease",
+  "the request was carried out, but its response needs a lease ID that this lagging member does not know",
 );
 
 export function leaseNumberOf(id: Id): number {

@@ -1,5 +1,5 @@
 import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest, singleKey } from "@raftkv/protocol";
-import { answering } from "../api/caller.js";
+import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../api/errors.js";
 import type { LocalMember } from "../api/local-member.js";
@@ -16,11 +16,11 @@ const TTL_SECONDS_MAX = 9_000_000_000;
 export function leaseRoutes(member: LocalMember): Route[] {
   const keepAlives = new KeepAlives(member);
   return [
-    answering(member, Lease.LeaseGrant, async ({ ID, TTL }, caller) => {
+    asyncRoute(member, Lease.LeaseGrant, async ({ ID, TTL }, caller) => {
       const granted = await grant(caller, ID, TTL);
       return { header: member.header(), ...granted };
     }),
-    answering(member, Lease.LeaseRevoke, async ({ ID }, caller) => {
+    asyncRoute(member, Lease.LeaseRevoke, async ({ ID }, caller) => {
       refuseUnderAlarm(member, false);
       if (ID === 0) refuse(LEASE_NOT_FOUND);
       await keepAlives.whenAnswered(ID);
@@ -28,11 +28,11 @@ export function leaseRoutes(member: LocalMember): Route[] {
       return { header: member.header(revision) };
     }),
     duplexRoute(Lease.LeaseKeepAlive, (call) => keepAlives.open(call)),
-    answering(member, Lease.LeaseTimeToLive, async (request, caller) => {
+    asyncRoute(member, Lease.LeaseTimeToLive, async (request, caller) => {
       const found = await timeToLive(caller, request);
       return { header: member.header(), ID: request.ID, ...found };
     }),
-    answering(member, Lease.LeaseLeases, async (_request, caller) => {
+    asyncRoute(member, Lease.LeaseLeases, async (_request, caller) => {
       const leases = await caller.read({
         linearizable: true,
         isLarge: true,

@@ -6,7 +6,7 @@ import { ALARM_TYPE, Health, SERVING_STATUS } from "../wire/index.js";
 import { alarmsOf } from "./alarms.js";
 import type { FoundAlarms } from "./alarms.js";
 
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /** The gRPC health service. As in etcd, it reports on this server, not the cluster, and knows only the service "". */
 export function healthRoutes(): Route[] {
@@ -25,15 +25,15 @@ export function healthRoutes(): Route[] {
 export class HealthProbe {
   readonly #member: LocalMember;
   #found: FoundAlarms = { diskFull: false, hashAlarm: null };
-  #lookAtMs = 0;
+  #nextCheckMs = 0;
 
   constructor(member: LocalMember) {
     this.#member = member;
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#lookAtMs) return;
-    this.#lookAtMs = nowMs + LOOK_MS;
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
     const { node } = this.#member;
     node.status(false).then(
       (status) => (this.#found = status),

@@ -1,5 +1,5 @@
 import { Op, leaderTransferRequest } from "@raftkv/protocol";
-import { answering, carryOut } from "../api/caller.js";
+import { asyncRoute, runCall } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
 import {
   BAD_DOWNGRADE_FORMAT,
@@ -26,22 +26,22 @@ const SIZE_BYTES_MIN = 4_096;
 
 export function maintenanceRoutes(member: LocalMember): Route[] {
   return [
-    answering(member, Maintenance.Alarm, async (request, caller) => {
+    asyncRoute(member, Maintenance.Alarm, async (request, caller) => {
       const alarms = await serveAlarm(caller, request);
       return { header: member.header(), alarms };
     }),
-    answering(member, Maintenance.Status, () => status(member)),
+    asyncRoute(member, Maintenance.Status, () => status(member)),
     // Defragment is a no-op, because the store reclaims space automatically.
     route(Maintenance.Defragment, (_request, call) => call.reply({})),
-    answering(member, Maintenance.Hash, async (_request, caller) => {
+    asyncRoute(member, Maintenance.Hash, async (_request, caller) => {
       const { hash, header } = await hashOf(caller, 0);
       return { header, hash };
     }),
-    answering(member, Maintenance.HashKV, ({ revision }, caller) => hashOf(caller, clamped(revision))),
+    asyncRoute(member, Maintenance.HashKV, ({ revision }, caller) => hashOf(caller, clamped(revision))),
     route(Maintenance.Snapshot, (_request, call) =>
-      carryOut(member, call, (caller) => sendSnapshot(caller, call)),
+      runCall(member, call, (caller) => sendSnapshot(caller, call)),
     ),
-    answering(member, Maintenance.MoveLeader, async ({ targetID }, caller) => {
+    asyncRoute(member, Maintenance.MoveLeader, async ({ targetID }, caller) => {
       await moveLeader(caller, targetID);
       return {};
     }),

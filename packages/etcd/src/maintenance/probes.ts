@@ -85,12 +85,12 @@ export class Probes {
 
 async function run(checks: readonly [string, Check][], query: URLSearchParams): Promise<ProbeAnswer> {
   let lines = "";
-  let isWell = true;
+  let isHealthy = true;
   for (const [name, check] of checks) {
     const why = await check(query);
     lines += why === null ? `[+]${name} ok\n` : `[-]${name} failed: ${why}\n`;
-    isWell &&= why === null;
+    isHealthy &&= why === null;
   }
-  if (!isWell) return { status: 503, text: `${lines}\n` };
+  if (!isHealthy) return { status: 503, text: `${lines}\n` };
   return { status: 200, text: `${query.has("verbose") ? lines : ""}ok\n` };
 }

@@ -5,7 +5,7 @@ import { Watch } from "../wire/index.js";
 import { WatchStream } from "./watch-stream.js";
 
 /** After this many watches have been checked for progress, the remaining streams wait for the next tick (C5). */
-const MARKS_PER_TICK = 1_000;
+const CHECKS_PER_TICK = 1_000;
 /** The approximate limit on the historical events that all streams together buffer. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -14,7 +14,7 @@ export class WatchService {
   /** The time of the next progress notification for each stream that uses `progress_notify`, earliest first. */
   readonly #due = new Map<WatchStream, number>();
   /** The streams that have an unanswered progress request or buffered historical events. */
-  readonly #asking = new Set<WatchStream>();
+  readonly #unanswered = new Set<WatchStream>();
   readonly #intervalMs: number;
   #nowMs = 0;
 
@@ -24,13 +24,13 @@ export class WatchService {
     const host = {
       member,
       held: { bytes: 0, bytesMax: Math.min(HELD_BYTES_MAX, maxUnreadBytes / 4, maxAllUnreadBytes / 4) },
-      notifies: (stream: WatchStream) => {
+      wantsNotify: (stream: WatchStream) => {
         if (!this.#due.has(stream)) this.#due.set(stream, this.#nowMs + this.#intervalMs);
       },
-      asks: (stream: WatchStream) => void this.#asking.add(stream),
+      wantsAnswer: (stream: WatchStream) => void this.#unanswered.add(stream),
       closed: (stream: WatchStream) => {
         this.#due.delete(stream);
-        this.#asking.delete(stream);
+        this.#unanswered.delete(stream);
       },
     };
     this.routes = [duplexRoute(Watch.Watch, (call) => new WatchStream(host, call))];
@@ -38,18 +38,18 @@ export class WatchService {
 
   /** Called after entries are applied, since a lagging stream may now have caught up. */
   applied(): void {
-    for (const stream of this.#asking) if (stream.answerProgress()) this.#asking.delete(stream);
+    for (const stream of this.#unanswered) if (stream.answerProgress()) this.#unanswered.delete(stream);
   }
 
   tick(nowMs: number): void {
     this.#nowMs = nowMs;
     this.applied();
-    let marks = 0;
+    let checks = 0;
     for (const [stream, dueMs] of this.#due) {
-      if (dueMs > nowMs || marks > MARKS_PER_TICK) return;
+      if (dueMs > nowMs || checks > CHECKS_PER_TICK) return;
       this.#due.delete(stream);
       this.#due.set(stream, nowMs + this.#intervalMs);
-      marks += stream.notifyProgress();
+      checks += stream.notifyProgress();
     }
   }
 }

@@ -28,9 +28,9 @@ export interface StreamHost {
   /** The size of the events buffered by all streams. Above `bytesMax`, history is sent without batching (C7). */
   readonly held: { bytes: number; readonly bytesMax: number };
   /** Registers the stream for periodic `notifyProgress` calls. */
-  notifies(stream: WatchStream): void;
+  wantsNotify(stream: WatchStream): void;
   /** Registers the stream for `answerProgress` calls until that method returns true. */
-  asks(stream: WatchStream): void;
+  wantsAnswer(stream: WatchStream): void;
   closed(stream: WatchStream): void;
 }
 
@@ -45,7 +45,7 @@ interface OpenWatch {
   readonly wantsFragments: boolean;
   readonly wantsProgress: boolean;
   /** Whether the watch has had an event since the last progress interval. */
-  hasSpoken: boolean;
+  hadEvent: boolean;
   /** The encoded events that have not been sent yet. `heldRevision` is the revision of the last one. */
   held: Uint8Array[];
   heldRevision: number;
@@ -63,7 +63,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #byId = new Map<Id, OpenWatch>();
   readonly #byNumber = new Map<number, OpenWatch>();
   /** The watches whose start revision was still in the future when last checked. */
-  readonly #early = new Set<OpenWatch>();
+  readonly #notStarted = new Set<OpenWatch>();
   /** The watches that are buffering historical events to send them in large batches. */
   readonly #catchingUp = new Set<OpenWatch>();
   /** For each pending progress request, the minimum revision that its response must report. */
@@ -71,7 +71,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   #nextId = 0;
   #nextNumber = 1;
   #isPaused = false;
-  #isLookWanted = false;
+  #isSendScheduled = false;
   /** True while a new watch waits for this member to catch up. Later requests on the stream wait too. */
   #isWaiting = false;
   /** Whether the stream was opened with a valid token or while authentication was off. */
@@ -103,7 +103,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     else if (cancel_request !== null) this.#cancel(cancel_request.watch_id);
     else if (progress_request !== null && this.#progressWanted.length < PROGRESS_REQUESTS_MAX) {
       this.#progressWanted.push(this.#host.member.node.revision);
-      if (!this.answerProgress()) this.#host.asks(this);
+      if (!this.answerProgress()) this.#host.wantsAnswer(this);
     }
   }
 
@@ -115,7 +115,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   tell(number: number, events: readonly WatchEvent[], moreOfRevision: boolean): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
-    watch.hasSpoken = true;
+    watch.hadEvent = true;
     const splits = events.length <= SPLIT_EVENTS_MAX;
     for (const event of events) {
       const { revision } = event.change;
@@ -151,7 +151,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
     if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
-    if (this.#endsForLogin(refusal.code)) return;
+    if (this.#failForLogin(refusal.code)) return;
     this.#call.fail(PERMISSION_LOST);
     this.#close();
   }
@@ -170,7 +170,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
       // A client resumes all its watches after this revision, which must not move any watch before its start.
-      if (!this.#hasWatchFromBeyond(revision))
+      if (!this.#hasWatchStartingAfter(revision))
         this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
     }
     return wanted.length === 0;
@@ -180,8 +180,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   notifyProgress(): number {
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
-      const isDue = watch.wantsProgress && !watch.hasSpoken && watch.held.length === 0 && !this.#isPaused;
-      watch.hasSpoken = false;
+      const isDue = watch.wantsProgress && !watch.hadEvent && watch.held.length === 0 && !this.#isPaused;
+      watch.hadEvent = false;
       const revision = isDue ? (this.#watches.seenThrough(watch.number) ?? 0) : 0;
       const { member } = this.#host;
       const start = watch.startRevision || watch.createdRevision;
@@ -191,11 +191,11 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return this.#byId.size;
   }
 
-  #create(request: WatchCreateRequest, hasWaited = false, behind: RequestRefusal | null = null): void {
+  #create(request: WatchCreateRequest, hasWaited = false, lagError: RequestRefusal | null = null): void {
     const { member } = this.#host;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
     const range = rangeOf({ key, range_end: request.range_end });
-    const reason = this.#whyNot(request);
+    const reason = this.#validate(request);
     if (range === null || reason !== null) {
       this.#refuse(range === null || reason === null ? "mvcc: watcher range is empty" : reason);
       return;
@@ -212,13 +212,13 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (typeof opened !== "number") {
       if (opened.code === "TOO_LARGE") this.#refuse(`raftkv: ${opened.message}`);
       else if (
-        behind === null &&
+        lagError === null &&
         (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED")
       ) {
         if (!hasWaited) this.#createLater(request);
-        else if (!this.#endsForLogin(opened.code))
+        else if (!this.#failForLogin(opened.code))
           this.#refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
-      } else this.#breakOff(behind ?? opened);
+      } else this.#failStream(lagError ?? opened);
       return;
     }
     const watch: OpenWatch = {
@@ -228,7 +228,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       createdRevision: opened,
       wantsFragments: request.fragment,
       wantsProgress: request.progress_notify,
-      hasSpoken: false,
+      hadEvent: false,
       held: [],
       heldRevision: 0,
       heldBytes: 0,
@@ -236,8 +236,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     };
     this.#byId.set(watch.id, watch);
     this.#byNumber.set(number, watch);
-    if (startRevision > opened) this.#early.add(watch);
-    if (watch.wantsProgress) this.#host.notifies(this);
+    if (startRevision > opened) this.#notStarted.add(watch);
+    if (watch.wantsProgress) this.#host.wantsNotify(this);
     this.#answer({ header: member.header(opened), watch_id: watch.id, created: true });
   }
 
@@ -247,35 +247,35 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   get #keyTooLong(): string {
-    return `raftkv: a key has at most ${this.#host.member.node.limits.keyBytes} bytes`;
+    return `raftkv: a key must be at most ${this.#host.member.node.limits.keyBytes} bytes`;
   }
 
   /** Waits for log replay, or a restarted member would report already acknowledged writes as new events (C10). */
   #createAfterReplay(request: WatchCreateRequest): void {
     const replay = this.#watches.replay();
     if (replay === null) this.#create(request);
-    else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#breakOff(late)));
+    else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#failStream(late)));
   }
 
   /** Retries after catching up, since the leader may have granted a permission that is not yet applied here. */
   #createLater(request: WatchCreateRequest): void {
-    this.#waitFor(this.#host.member.node.auth.catchUp(), (behind) => this.#create(request, true, behind));
+    this.#waitFor(this.#host.member.node.auth.catchUp(), (lagError) => this.#create(request, true, lagError));
   }
 
-  #waitFor(caughtUp: Promise<RequestRefusal | null>, goOn: (behind: RequestRefusal | null) => void): void {
+  #waitFor(caughtUp: Promise<RequestRefusal | null>, proceed: (error: RequestRefusal | null) => void): void {
     this.#isWaiting = true;
     this.#call.pause();
     caughtUp
-      .then((behind) => {
+      .then((lagError) => {
         this.#isWaiting = false;
-        if (!this.#call.isOver) goOn(behind);
+        if (!this.#call.isOver) proceed(lagError);
         return this.#isPaused || this.#isWaiting ? undefined : this.#call.resume();
       })
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
   /** Fails the stream. Clients abandon a canceled watch, but reopen a failed stream unless the error is "no leader". */
-  #breakOff(refusal: RequestRefusal): void {
+  #failStream(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();
   }
@@ -283,14 +283,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   /**
    * Fails the stream if its token is no longer valid. The client reopens it with a new token and resumes its watches.
    */
-  #endsForLogin(code: string): boolean {
+  #failForLogin(code: string): boolean {
     if (code !== "UNAUTHENTICATED" || !this.#wasAdmitted) return false;
     this.#call.fail(LOG_IN_AGAIN);
     this.#close();
     return true;
   }
 
-  #whyNot({ key, range_end: end, start_revision: start, watch_id: id }: WatchCreateRequest): string | null {
+  #validate({ key, range_end: end, start_revision: start, watch_id: id }: WatchCreateRequest): string | null {
     const { keyBytes } = this.#host.member.node.limits;
     if (start < 0) return COMPACTED.message;
     if (id !== 0 && this.#byId.has(id)) return "mvcc: duplicate watch ID provided on the WatchStream";
@@ -311,10 +311,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#answer({ header: this.#host.member.header(), watch_id: id, canceled: true });
   }
 
-  #hasWatchFromBeyond(revision: number): boolean {
-    for (const watch of this.#early) {
+  #hasWatchStartingAfter(revision: number): boolean {
+    for (const watch of this.#notStarted) {
       if (watch.startRevision > revision) return true;
-      this.#early.delete(watch);
+      this.#notStarted.delete(watch);
     }
     return false;
   }
@@ -322,12 +322,12 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   /** Defers sending history until the node has recorded the watch's position, which the response header reports. */
   #sendAtEndOfTurn(watch: OpenWatch): void {
     this.#catchingUp.add(watch);
-    if (this.#isLookWanted) return;
-    this.#isLookWanted = true;
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     queueMicrotask(() => {
-      this.#isLookWanted = false;
+      this.#isSendScheduled = false;
       this.#sendCaughtUp();
-      if (this.#catchingUp.size > 0) this.#host.asks(this);
+      if (this.#catchingUp.size > 0) this.#host.wantsAnswer(this);
     });
   }
 
@@ -377,7 +377,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#release(watch);
     this.#byId.delete(watch.id);
     this.#byNumber.delete(watch.number);
-    this.#early.delete(watch);
+    this.#notStarted.delete(watch);
     this.#catchingUp.delete(watch);
   }
 

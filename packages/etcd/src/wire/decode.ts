@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { NO_ELEMENTS, TRUSTING, WireError, toId } from "./schema.js";
+import { NO_ELEMENTS, TRUSTED_LIMITS, WireError, toId } from "./schema.js";
 import type { DecodeLimits, Field, Id, MessageType } from "./schema.js";
 import { WIRE } from "./wire-types.js";
 
@@ -13,7 +13,7 @@ const SAFE_HIGH = 2 ** 21;
 export function decode<Message>(
   type: MessageType<Message>,
   bytes: Buffer,
-  limits: DecodeLimits = TRUSTING,
+  limits: DecodeLimits = TRUSTED_LIMITS,
 ): Message {
   return new Reader(bytes, limits).message(type, bytes.length, null, 1) as Message;
 }

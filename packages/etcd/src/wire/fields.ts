@@ -1,6 +1,6 @@
 import { WIRE } from "./wire-types.js";
 
-export interface FieldPlace {
+export interface FieldPosition {
   readonly number: number;
   /** The offset of the value, after the tag and any length prefix. */
   readonly valueAt: number;
@@ -11,7 +11,7 @@ export interface FieldPlace {
 /**
  * Locates the field that starts at `from`. It handles only varint and delimited fields, which are all that we encode.
  */
-export function fieldAt(bytes: Uint8Array, from: number): FieldPlace {
+export function fieldAt(bytes: Uint8Array, from: number): FieldPosition {
   let at = from;
   const varint = (): number => {
     let value = 0;
@@ -22,9 +22,9 @@ export function fieldAt(bytes: Uint8Array, from: number): FieldPlace {
     }
   };
   const tag = varint();
-  const behindTag = at;
+  const afterTag = at;
   const value = varint();
   return (tag & 7) === WIRE.delimited
     ? { number: tag >>> 3, valueAt: at, end: at + value }
-    : { number: tag >>> 3, valueAt: behindTag, end: at };
+    : { number: tag >>> 3, valueAt: afterTag, end: at };
 }

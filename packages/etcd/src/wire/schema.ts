@@ -144,4 +144,4 @@ export interface DecodeLimits {
 }
 
 /** The limits for responses from a trusted server. */
-export const TRUSTING: DecodeLimits = { depth: 1_000, parts: Infinity };
+export const TRUSTED_LIMITS: DecodeLimits = { depth: 1_000, parts: Infinity };

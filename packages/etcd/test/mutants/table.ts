@@ -14,12 +14,12 @@ const lagging = (file: string) => mutantsIn(file, "services/lagging-member");
 
 export const MUTANTS: readonly Mutant[] = [
   lagging("auth/login-gate.ts")("A2", "a member that did not catch up denies a call", [
-    "behind === null ? refusal",
-    "behind === null || auth.enabled ? refusal",
+    "catchUpError === null ? refusal",
+    "catchUpError === null || auth.enabled ? refusal",
   ]),
   lagging("watch/watch-stream.ts")("A2", "a member that did not catch up cancels a watch", [
-    "this.#create(request, true, behind)",
-    "this.#create(request, true, behind && null)",
+    "this.#create(request, true, lagError)",
+    "this.#create(request, true, lagError && null)",
   ]),
   mutantsIn("lease/lease-ids.ts", "services/lease-ids")(
     "C10",
@@ -61,18 +61,18 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#host.member.node.revision;",
   ]),
   watches("E2", "progress takes a watch back before its start", [
-    "if (!this.#hasWatchFromBeyond(revision))",
+    "if (!this.#hasWatchStartingAfter(revision))",
     "",
   ]),
   watches("E2", "a revision is cut into several responses", ["if (moreOfRevision) return;", ""]),
-  queue("E3", "a waiter whose lease has ended gets the lock", ["if (!isThere) return null;", ""]),
+  queue("E3", "a waiter whose lease has ended gets the lock", ["if (!isQueued) return null;", ""]),
   queue("E3", "a waiter that left keeps its place", [
-    "await leave(lasting, key, createRevision).catch(() => null);",
+    "await dequeue(detached, key, createRevision).catch(() => null);",
     "",
   ]),
   gate("E4", "every stream ends when no leader is known", [
-    "if (wantsLeader(call)) this.#wantLeader.add(call);\n    return open(call);",
-    "this.#wantLeader.add(call);\n    return open(call);",
+    "if (requiresLeader(call)) this.#leaderRequiredStreams.add(call);\n    return open(call);",
+    "this.#leaderRequiredStreams.add(call);\n    return open(call);",
   ]),
   starting("grpc/early-connections.ts")("E4", "a node that starts refuses the calls that come", [
     "if (this.#hasStarted) {",

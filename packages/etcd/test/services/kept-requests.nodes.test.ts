@@ -108,7 +108,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
       return (await stream.next())?.cancel_reason ?? "the stream has ended";
     };
     const key = Buffer.alloc(KEY_BYTES, "w");
-    expect(await ask({ key: Buffer.alloc(MIB) })).to.equal("raftkv: a key has at most 65536 bytes");
+    expect(await ask({ key: Buffer.alloc(MIB) })).to.equal("raftkv: a key must be at most 65536 bytes");
     let open = 0;
     while (open < 200 && (await ask({ key })) === "") open += 1;
     // The request for the next one counts too.

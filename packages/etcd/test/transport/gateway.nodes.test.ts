@@ -50,8 +50,8 @@ describe("the JSON gateway", () => {
       '{"sort_order":"up"}': "one of NONE, ASCEND, DESCEND",
       '{"keys_only":"true"}': "true or false",
       '{"key":': "unexpected EOF",
-      "{key}": "is no JSON",
-      "key=a": "is no JSON object",
+      "{key}": "is not valid JSON",
+      "key=a": "is not a JSON object",
       [`{"a":${"[".repeat(300)}`]: "nested more than 256 deep",
       [`{"a":[${"{},".repeat(1_000)}`]: "more than 1000 parts",
     };

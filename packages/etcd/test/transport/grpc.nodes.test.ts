@@ -58,7 +58,7 @@ describe("gRPC, called by node:http2", () => {
 
   it("logs a handler's bug and fails that call alone", async () => {
     expect((await call(session, KV.DeleteRange, {})).code).to.equal(13);
-    expect(node.bugs.splice(0)).to.deep.equal(["a call of etcd's API failed: Error: a bug"]);
+    expect(node.bugs.splice(0)).to.deep.equal(["an etcd API call failed: Error: a bug"]);
     expect((await call(session, KV.Put, { key })).code).to.equal(0);
   });
 

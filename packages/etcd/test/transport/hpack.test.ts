@@ -96,7 +96,7 @@ describe("header compression, held against node:http2 (RFC 7541)", () => {
       "80": "no entry 0",
       be: "no entry 62",
       "3fe21f": "may not have 4097 bytes",
-      "8220": "behind a header",
+      "8220": "follows a header",
       ffffffffff7f: "too large",
       "0405aa": "ends within a string",
       "048100": "not padded",

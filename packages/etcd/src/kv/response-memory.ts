@@ -4,9 +4,9 @@ import { PAGE_BYTES } from "./range-scan.js";
 const SHARED_BYTES = 64 * 1024 * 1024;
 
 /** The memory reserved for one response until it has been sent. */
-export interface Room {
+export interface Reservation {
   bytes: number;
-  goOn: (() => void) | null;
+  proceed: (() => void) | null;
 }
 
 /**
@@ -15,59 +15,59 @@ export interface Room {
  * read its first page, so small ones never wait. A response that then has to wait discards that page, or thousands of
  * waiting calls would hold a page each.
  */
-export class AnswerRoom {
+export class ResponseMemory {
   readonly #answerBytesMax: number;
   readonly #sharedBytes: number;
   /** The responses that are being built, oldest first. */
-  readonly #growing = new Set<Room>();
+  readonly #growing = new Set<Reservation>();
   #bytes = 0;
-  #wholeBytes = 0;
+  #finishedBytes = 0;
 
   constructor(answerBytesMax: number) {
     this.#answerBytesMax = answerBytesMax;
     this.#sharedBytes = Math.min(SHARED_BYTES, answerBytesMax);
   }
 
-  enter(): Room {
-    const room = { bytes: 0, goOn: null };
-    this.#growing.add(room);
-    return room;
+  reserve(): Reservation {
+    const reservation = { bytes: 0, proceed: null };
+    this.#growing.add(reservation);
+    return reservation;
   }
 
-  resize(room: Room, bytes: number): void {
-    this.#bytes += bytes - room.bytes;
-    room.bytes = bytes;
+  resize(reservation: Reservation, bytes: number): void {
+    this.#bytes += bytes - reservation.bytes;
+    reservation.bytes = bytes;
   }
 
-  /** Returns whether the response may read another page. If not, `room.goOn` is called when it may. */
-  mayGrow(room: Room): boolean {
+  /** Returns whether the response may read another page. If not, `reservation.proceed` is called when it may. */
+  mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
-    if (room !== oldest) return this.#bytes <= this.#sharedBytes;
+    if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
     // The oldest response waits only for finished ones, which free their memory without depending on it.
-    return this.#wholeBytes <= this.#answerBytesMax;
+    return this.#finishedBytes <= this.#answerBytesMax;
   }
 
-  /** Marks the response as finished. Its memory stays reserved until `leave`. */
-  made(room: Room): void {
-    this.#growing.delete(room);
-    this.#wholeBytes += room.bytes;
+  /** Marks the response as finished. Its memory stays reserved until `release`. */
+  finish(reservation: Reservation): void {
+    this.#growing.delete(reservation);
+    this.#finishedBytes += reservation.bytes;
     this.#wake();
   }
 
-  leave(room: Room): void {
-    if (!this.#growing.delete(room)) this.#wholeBytes -= room.bytes;
-    this.resize(room, 0);
+  release(reservation: Reservation): void {
+    if (!this.#growing.delete(reservation)) this.#finishedBytes -= reservation.bytes;
+    this.resize(reservation, 0);
     this.#wake();
   }
 
   #wake(): void {
     for (const other of this.#growing) {
       if (!this.mayGrow(other)) return;
-      if (other.goOn === null) continue;
+      if (other.proceed === null) continue;
       // Reserve its next page now, so that the waiting responses do not all resume at once.
       this.resize(other, other.bytes + PAGE_BYTES);
-      other.goOn();
-      other.goOn = null;
+      other.proceed();
+      other.proceed = null;
     }
   }
 }
