@@ -59,7 +59,7 @@ function describe(error: unknown): string {
 async function stopped(node: RunningNode): Promise<void> {
   const timer = setTimeout(() => {
     process.stderr.write(
-      `error: ${node.name} did not stop within ${STOP_MS} ms; its log is complete all the same\n`,
+      `error: ${node.name} did not stop within ${STOP_MS} ms; no acknowledged write is lost\n`,
     );
     process.exit(exitCodeOf(null));
   }, STOP_MS);

@@ -227,7 +227,7 @@ describe("raftkv status", () => {
     ["Too Many Connections", "", "it has too many connections"],
     [
       "Service Unavailable",
-      "too many HTTP requests are under way\n",
+      "too many HTTP requests are in progress\n",
       "too many HTTP requests are in progress",
     ],
     ["Service Unavailable", '{"error":"this node does not serve"}', "this node does not serve"],

@@ -14,7 +14,7 @@ const ADDING: ReadonlySet<AuthChange["kind"]> = new Set(["userAdd", "roleAdd", "
 const PEERS_NOT_SECURED: RequestRefusal = {
   code: "PEERS_NOT_SECURED",
   message:
-    "the members talk over a network without TLS, so whoever reaches their ports could act as any user: " +
+    "the members talk over a network without TLS, so anyone who can reach their ports could act as any user: " +
     "give them --peer-cert-file, or force it, or start the node with --auth-without-peer-tls",
 };
 

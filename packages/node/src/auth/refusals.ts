@@ -5,7 +5,8 @@ import { quoted } from "./names.js";
 
 export const NO_LOGIN: RequestRefusal = {
   code: "UNAUTHENTICATED",
-  message: "authentication is on, and there is no login, or its user was deleted or has another password",
+  message:
+    "authentication is on and the client is not logged in, or its user was deleted or changed password",
 };
 export const NOT_ROOT: RequestRefusal = { code: "PERMISSION_DENIED", message: "this needs the role root" };
 export const WRONG_PASSWORD: RequestRefusal = {
@@ -14,10 +15,10 @@ export const WRONG_PASSWORD: RequestRefusal = {
 };
 export const WRONG_TICKET: RequestRefusal = {
   code: "LOGIN_FAILED",
-  message: "the ticket is not valid, or not any more",
+  message: "the ticket is invalid or has expired",
 };
 export const NOT_CURRENT = unavailable(
-  "the login failed at a node that no leader confirms, which may not know the latest users",
+  "the login failed, but this node cannot reach a leader and may not know the latest users",
 );
 export const BEHIND = unavailable("this node is behind its leader, and may not know the latest permissions");
 

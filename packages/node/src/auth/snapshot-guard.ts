@@ -5,7 +5,7 @@ import type { Authority } from "./authority.js";
 import { Login } from "./login.js";
 
 const MAY_BE_ON = unavailable(
-  "there are users, and no leader confirms that authentication is off: only root's login gets a snapshot here",
+  "this node cannot confirm with a leader that authentication is off, so only root may get a snapshot",
 );
 
 /**

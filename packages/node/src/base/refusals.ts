@@ -43,7 +43,7 @@ export function noSpace(freeBytes: number, neededBytes: number): RequestRefusal 
 export function rejected(reason: RejectionReason, leader: LeaderHint | null): RequestRefusal {
   switch (reason) {
     case "overloaded":
-      return overloaded("too many bytes wait to be committed");
+      return overloaded("too many bytes are waiting to be committed");
     // This node is still the leader in these cases, so a leader hint would send the client back here.
     case "transferring":
       return unavailable("leadership is being handed over");
@@ -63,7 +63,7 @@ export function rejected(reason: RejectionReason, leader: LeaderHint | null): Re
 /** The write is in the log, and may or may not be committed later (C1). */
 export const OUTCOME_UNKNOWN: RequestRefusal = {
   code: "OUTCOME_UNKNOWN",
-  message: "the write was appended, but not committed while this node waited: it may yet be",
+  message: "the write was appended, but not committed in time: it may still take effect",
   leader: null,
   retryAfterMs: null,
 };
@@ -71,7 +71,7 @@ export const OUTCOME_UNKNOWN: RequestRefusal = {
 /** A read timed out waiting for this node to apply the entries that the read must reflect (R18, C10). */
 export const NOT_SHOWN: RequestRefusal = {
   code: "TIMEOUT",
-  message: "its deadline passed before this node had everything that it must show",
+  message: "the deadline passed before this node had caught up with the latest writes",
 };
 
 /** The write was not appended, so the client can retry on another node at once (C4). */

@@ -14,11 +14,11 @@ export class Timings {
     write.register(
       registry,
       "raftkv_write_seconds",
-      "From the admission of a client's write to its answer, waiting for room included",
+      "Time from receiving a client's write to answering it, including queueing",
     );
-    read.register(registry, "raftkv_read_seconds", "From a linearizable read to the leave to answer it");
-    logSync.register(registry, "raftkv_wal_sync_seconds", "Writing a batch to the log and syncing it");
-    apply.register(registry, "raftkv_apply_seconds", "Applying one batch of committed entries");
-    checkpoint.register(registry, "raftkv_checkpoint_seconds", "Making one checkpoint of the store");
+    read.register(registry, "raftkv_read_seconds", "Time that a linearizable read waits for confirmation");
+    logSync.register(registry, "raftkv_wal_sync_seconds", "Time to write and sync one batch of the log");
+    apply.register(registry, "raftkv_apply_seconds", "Time to apply one batch of committed entries");
+    checkpoint.register(registry, "raftkv_checkpoint_seconds", "Time to write one checkpoint of the store");
   }
 }

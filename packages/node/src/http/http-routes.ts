@@ -50,7 +50,7 @@ async function answer(
 ): Promise<void> {
   const url = targetOf(request);
   if (url === null) {
-    json(response, 400, { error: `${request.url} is no target of a request` });
+    json(response, 400, { error: `${request.url} is not a valid request target` });
     return;
   }
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];
@@ -210,7 +210,7 @@ async function snapshot(
   const isAllowed = async (): Promise<boolean> =>
     !isRefused(response, await httpSnapshotRefusal(request, options.authority, options.options));
   if (await snapshots.save(about, response, isAllowed)) return;
-  json(response, 503, { error: "this node saves as many snapshots as it may at one time: ask later" });
+  json(response, 503, { error: "this node is saving too many snapshots at once: try again later" });
 }
 
 /** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */

@@ -37,7 +37,7 @@ export class ClientTraffic {
     registry.registerMetric(
       new Counter({
         name: "raftkv_client_answers_total",
-        help: "Requests of clients that were answered in full, by operation",
+        help: "Client requests that were answered without an error, by operation",
         labelNames: ["operation"],
         registers: [],
         collect() {
@@ -49,7 +49,7 @@ export class ClientTraffic {
     registry.registerMetric(
       new Counter({
         name: "raftkv_client_refusals_total",
-        help: "Requests of clients that ended with an error, by its code",
+        help: "Client requests that failed, by error code",
         labelNames: ["code"],
         registers: [],
         collect() {

@@ -37,7 +37,7 @@ export function registerFollowerMetrics(registry: Registry, source: FollowersSou
   };
   perFollower(
     "raftkv_follower_lag_entries",
-    "Entries of the leader's log that a follower has not confirmed",
+    "Log entries that a follower has not acknowledged",
     ({ matchIndex }, { lastIndex }) => lastIndex - matchIndex,
   );
   perFollower(
@@ -47,7 +47,7 @@ export function registerFollowerMetrics(registry: Registry, source: FollowersSou
   );
   perFollower(
     "raftkv_follower_heard_seconds",
-    "Time since a follower answered anything",
+    "Time since a follower's last response",
     ({ heardTicksAgo }) => (heardTicksAgo * source.tickMs) / 1000,
   );
 }

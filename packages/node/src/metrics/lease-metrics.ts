@@ -10,19 +10,19 @@ export function registerLeaseMetrics(
   gauge(
     registry,
     "raftkv_leader_lease_seconds",
-    "How long this leader's lease lasts yet; 0: it has none, or does not lead",
+    "Time left on the leader lease, or 0 if this node holds none",
     () => (group()?.leaderLeases.remainingMs ?? 0) / 1000,
   );
   counter(
     registry,
     "raftkv_lease_reads_total",
-    "Linearizable reads that a lease granted, without asking a majority",
+    "Linearizable reads served under the leader lease",
     () => group()?.leaseReads.granted ?? 0,
   );
   counter(
     registry,
     "raftkv_lease_reads_ended_total",
-    "Those of them whose lease had ended before they were answered: a majority was asked after all",
+    "Lease reads that were retried with a majority because the lease expired",
     () => group()?.leaseReads.ended ?? 0,
   );
 }

@@ -99,26 +99,21 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   raftGauge("raftkv_raft_commit_index", "Last committed index", (group) => group.status.commitIndex);
   raftGauge("raftkv_raft_applied_index", "Last applied index", (group) => group.appliedIndex);
-  raftGauge("raftkv_raft_first_index", "First index that the log has", (group) => group.status.firstIndex);
+  raftGauge("raftkv_raft_first_index", "First index in the log", (group) => group.status.firstIndex);
   raftGauge("raftkv_raft_last_index", "Last index in the log", (group) => group.status.lastIndex);
   raftGauge(
     "raftkv_pending_writes",
     "Writes in the log that are not answered yet",
     (group) => group.pendingWrites,
   );
-  raftGauge("raftkv_pending_reads", "Linearizable reads that wait", (group) => group.pendingReads);
+  raftGauge("raftkv_pending_reads", "Linearizable reads that are waiting", (group) => group.pendingReads);
   raftGauge(
     "raftkv_checkpoint_index",
     "Index of the last checkpoint since the start, 0 before the first",
     (group) => group.checkpointIndex ?? 0,
   );
   const { rangesWaiting, timings, traffic } = source;
-  gauge(
-    registry,
-    "raftkv_ranges_waiting",
-    "Ranges and large values that wait until others are read",
-    rangesWaiting,
-  );
+  gauge(registry, "raftkv_ranges_waiting", "Range reads and large reads that are queued", rangesWaiting);
   timings.register(registry);
   traffic.register(registry);
   registerProtocolCalls(registry, () => source.clients().handler);
@@ -144,11 +139,11 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   counter(registry, "raftkv_elections_won_total", "Elections that this node won", () => {
     return serving()?.group.elections.won ?? 0;
   });
-  counter(registry, "raftkv_proposals_total", "Writes of clients that were given to Raft", source.proposed);
+  counter(registry, "raftkv_proposals_total", "Client writes proposed to Raft", source.proposed);
   counter(
     registry,
     "raftkv_proposals_committed_total",
-    "Commands of clients that were committed and applied",
+    "Client commands that were committed and applied",
     () => {
       return serving()?.group.commandsCommitted ?? 0;
     },
@@ -203,41 +198,41 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   );
   snapshots(
     "raftkv_snapshot_received_bytes_total",
-    "Bytes of snapshots taken in",
+    "Bytes of snapshots received",
     (counts) => counts.receivedBytes,
   );
   const machine = (): StateMachine | null => {
     const { data = null, store = null } = serving() ?? {};
     return data === null || store === null ? null : data.replica.machine;
   };
-  gauge(
-    registry,
-    "raftkv_sessions",
-    "Sessions of clients that are open",
-    () => machine()?.sessionsCount ?? 0,
-  );
-  gauge(registry, "raftkv_leases", "Leases that are granted", () => machine()?.leasesCount ?? 0);
+  gauge(registry, "raftkv_sessions", "Open client sessions", () => machine()?.sessionsCount ?? 0);
+  gauge(registry, "raftkv_leases", "Active leases", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
   registerTimeMetrics(registry, () => serving()?.group.time ?? null);
   const keepSeconds = (): number => source.historyKeepMs / 1000;
-  gauge(registry, "raftkv_history_keep_seconds", "How long history is kept; 0: for ever", keepSeconds);
+  gauge(
+    registry,
+    "raftkv_history_keep_seconds",
+    "How long history is kept, or 0 if it is kept forever",
+    keepSeconds,
+  );
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,
     "raftkv_hash_checks_total",
-    "Comparisons in which this replica was found equal to a majority",
+    "Hash checks in which this replica matched a majority",
     () => checked()?.compared ?? 0,
   );
   gauge(
     registry,
     "raftkv_hash_compared_index",
-    "Index of the last of them",
+    "Index of the last hash check that matched a majority",
     () => checked()?.comparedIndex ?? 0,
   );
-  gauge(registry, "raftkv_hash_differs", "1 while replicas are known to differ, this one or others", () => {
+  gauge(registry, "raftkv_hash_differs", "1 while any replica is known to have diverged", () => {
     return (checked()?.alarm ?? null) !== null || source.failure() instanceof ReplicaDiffersError ? 1 : 0;
   });
-  gauge(registry, "raftkv_failed", "1 once this node must not serve any more", () => {
+  gauge(registry, "raftkv_failed", "1 after this node has failed and stopped serving", () => {
     return source.failure() === null ? 0 : 1;
   });
   raftGauge("raftkv_store_healing", "1 while the store is damaged and waits for a snapshot", (group) =>
@@ -250,7 +245,7 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   gauge(
     registry,
     "raftkv_watches_behind",
-    "Watches that read what they have not seen from the store, or whose client does not read",
+    "Watches that are replaying history or whose client is not reading",
     () => watches().behind,
   );
   counter(registry, "raftkv_watch_events_total", "Events sent to watches", () => watches().eventsSent);
@@ -263,45 +258,45 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
   gauge(
     registry,
     "raftkv_append_inflight_bytes_limit",
-    "What may be in flight: --append-inflight-bytes, or the largest single write",
+    "Limit on write bytes in flight: --append-inflight-bytes, or the largest write if greater",
     () => budget().limitBytes,
   );
   gauge(
     registry,
     "raftkv_append_waiting",
-    "Writes that wait until others are answered",
+    "Writes that are queued for the in-flight limit",
     () => budget().waiting,
   );
   gauge(registry, "raftkv_disk_free_bytes", "Bytes that are free under the data directory", () => {
     return source.space().freeBytes;
   });
-  gauge(registry, "raftkv_disk_full", "1 while writes are refused for want of space", () => {
+  gauge(registry, "raftkv_disk_full", "1 while writes are refused because the disk is full", () => {
     return source.space().admits ? 0 : 1;
   });
   const { clients } = source;
   gauge(
     registry,
     "raftkv_kept_bytes",
-    "Bytes that watches and waiting requests keep",
+    "Memory held by watches and waiting requests",
     () => clients().kept.bytes,
   );
   gauge(registry, "raftkv_client_connections", "Open client connections", () => clients().connections);
   gauge(
     registry,
     "raftkv_connections_waiting",
-    "Connections that are no clients yet, or idle HTTP",
+    "Connections that have not finished their handshake, and idle HTTP connections",
     () => clients().gate.waiting,
   );
   counter(
     registry,
     "raftkv_connections_cut_total",
-    "Connections of clients that were cut for what they did",
+    "Client connections closed for violating the protocol or a limit",
     () => clients().cutCount,
   );
   counter(
     registry,
     "raftkv_connections_refused_total",
-    "Connections that were not let in, and HTTP requests that were refused",
+    "Rejected connections and HTTP requests",
     () => clients().refused,
   );
   registerPeerMetrics(registry, source.peers);

@@ -7,7 +7,7 @@ export function registerProtocolCalls(registry: Registry, protocols: () => Combi
   registry.registerMetric(
     new Counter({
       name: "raftkv_etcd_calls_total",
-      help: "Calls of etcd's API that have ended, by gRPC or as JSON, by method and status",
+      help: "Finished gRPC and JSON calls of etcd's API, by method and status",
       labelNames: ["method", "code"],
       registers: [],
       collect() {

@@ -33,9 +33,13 @@ export function registerStoreMetrics(registry: Registry, store: () => Store | nu
       return found === null ? 0 : read(found);
     });
   };
-  sizes("raftkv_store_keys", "Keys that are there", ({ keys }) => keys);
-  sizes("raftkv_store_latest_bytes", "Bytes of the latest versions on disk, about", (all) => all.latestBytes);
-  sizes("raftkv_store_history_bytes", "Bytes of changes on disk, about", (all) => all.historyBytes);
+  sizes("raftkv_store_keys", "Keys at the latest revision", ({ keys }) => keys);
+  sizes(
+    "raftkv_store_latest_bytes",
+    "Approximate size of the latest versions on disk",
+    (all) => all.latestBytes,
+  );
+  sizes("raftkv_store_history_bytes", "Approximate size of the history on disk", (all) => all.historyBytes);
   sizes("raftkv_store_unwritten_bytes", "Bytes of changes not in LevelDB yet", (all) => all.unwrittenBytes);
   sizes("raftkv_store_cached_bytes", "Bytes of latest versions in memory", (all) => all.cachedBytes);
   sizes(

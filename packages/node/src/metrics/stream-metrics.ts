@@ -7,7 +7,7 @@ export function registerStreamMetrics(registry: Registry, machine: () => StateMa
   gauge(
     registry,
     "raftkv_streams",
-    "Streams, with those that are being deleted",
+    "Streams, including those being deleted",
     () => machine()?.streams.count ?? 0,
   );
   gauge(
@@ -25,13 +25,13 @@ export function registerStreamMetrics(registry: Registry, machine: () => StateMa
   counter(
     registry,
     "raftkv_stream_records_total",
-    "Records whose append this node has applied",
+    "Appended records that this node has applied",
     () => machine()?.streams.appended ?? 0,
   );
   counter(
     registry,
     "raftkv_keys_expired_total",
-    "Keys that were deleted because their own time had come",
+    "Keys deleted because their TTL expired",
     () => machine()?.expiring.expired ?? 0,
   );
 }

@@ -4,10 +4,10 @@ import { gauge } from "./read-metric.js";
 
 /** Registers the metrics of the cluster's time (F11). `time` returns null while the node is not serving. */
 export function registerTimeMetrics(registry: Registry, time: () => LeaderCalendar | null): void {
-  gauge(registry, "raftkv_clock_alarm", "1 at a leader that finds a member's wall clock off", () =>
+  gauge(registry, "raftkv_clock_alarm", "1 on a leader that finds a member's wall clock wrong", () =>
     (time()?.alarm ?? null) === null ? 0 : 1,
   );
-  gauge(registry, "raftkv_expiry_held", "1 while a restore holds all expiry and trimming", () =>
+  gauge(registry, "raftkv_expiry_held", "1 while expiry and trimming are suspended after a restore", () =>
     time()?.isHeld === true ? 1 : 0,
   );
 }

@@ -34,7 +34,7 @@ export class AuthService {
     const { authority, onFailed } = this.#options;
     const { requestId } = request;
     if (this.#loggingIn.has(requester)) {
-      requester.refused(requestId, overloaded("another login of this connection is under way"));
+      requester.refused(requestId, overloaded("another login is in progress on this connection"));
       return;
     }
     this.#loggingIn.add(requester);

@@ -120,9 +120,9 @@ function placeOf(request: WriteRequest | AuthChangeRequest, place: SessionPlace 
 /** Returns the error message for a write that requires a session, or null if the write does not require one. */
 export function needOfSession(request: WriteRequest): string | null {
   if (request.op === Op.sessionClose || request.op === Op.sessionKeepAlive) {
-    return "the frame names no session, and this is about one";
+    return "this operation needs a session, but the frame names none";
   }
   return (request.op === Op.txn || request.op === Op.append) && request.predecessor !== 0
-    ? "a predecessor is a write of the same session, and the frame names none"
+    ? "a write with a predecessor needs a session, but the frame names none"
     : null;
 }

@@ -40,7 +40,7 @@ import { refusalReply } from "../service/refusals.js";
 const CUT_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
-const ENDLESS = "it pings without end";
+const ENDLESS = "it sent too many pings";
 /** Once this many bytes of replies are buffered, they are sent without waiting for the end of the turn. */
 const FLUSH_BYTES = 1024 * 1024;
 /** Frames above this average size are written separately, because joining them would cost more than it saves. */
@@ -125,7 +125,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       if (this.#isCut()) return;
       this.#keepAlive.heardMessage();
       if (isBinary) this.#received(data as Buffer);
-      else this.#cut("it broke the protocol", "text frames are not of this protocol");
+      else this.#cut("it broke the protocol", "text frames are not supported");
     });
     webSocket.on("pong", (data: Buffer) => {
       if (!this.#isCut() && !this.#keepAlive.heardPong(data)) this.#cut(ENDLESS, null);

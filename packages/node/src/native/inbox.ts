@@ -15,7 +15,8 @@ const LARGE_FRAME_BYTES = 128 * 1024;
 
 const TOO_LATE: RequestRefusal = {
   code: "OVERLOADED",
-  message: "its deadline passed while it waited behind others of this client: nothing was done",
+  message:
+    "the deadline passed while the request was queued behind this client's other requests: it had no effect",
   retryAfterMs: 100,
 };
 

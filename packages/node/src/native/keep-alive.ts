@@ -82,7 +82,8 @@ export class KeepAlive {
     if (wasAsleep) this.#heardAtMs = nowMs;
     const silentMs = nowMs - this.#heardAtMs;
     if (silentMs >= silenceMs) {
-      const kind = this.partialBytes > 0 ? "a frame of it did not end" : "it was silent and answered no ping";
+      const kind =
+        this.partialBytes > 0 ? "it left a frame incomplete" : "it was silent and answered no ping";
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
     if (silentMs * 2 < silenceMs) return null;

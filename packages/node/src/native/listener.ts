@@ -56,7 +56,7 @@ export class NativeListener implements UpgradeHandler {
 
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (request.url !== CLIENT_PATH) {
-      this.#address.turnAway("nothing is upgraded but the client protocol", socket);
+      this.#address.turnAway("the upgrade is not for the client protocol", socket);
       refuseUpgrade(socket, "HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n");
     } else if (this.#address.hasRoom) {
       const remote = remoteOf(socket);

@@ -64,7 +64,7 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
     case "notKept":
       return refusalReply(requestId, {
         code: "OUTCOME_UNKNOWN",
-        message: `it was carried out at revision ${result.revision}, and its answer was too large to be kept, or may not be shown any more`,
+        message: `the write was applied at revision ${result.revision}, but its result was too large to keep or the user may no longer read it`,
         revision: result.revision,
       });
     case "refused":

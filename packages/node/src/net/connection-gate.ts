@@ -146,7 +146,7 @@ export class ConnectionGate {
       onTurnedAway();
       lines.warn(why, { remote: remoteOf(socket), requests: this.#requests }, `refused a request: ${why}`);
       response.writeHead(503, { "content-type": "text/plain", connection: "close", "retry-after": "1" });
-      response.end(`${why} are under way\n`);
+      response.end(`${why} are in progress\n`);
       return;
     }
     this.#requests += 1;
@@ -197,7 +197,7 @@ export class ConnectionGate {
     const open = this.#pipelined.get(socket) ?? 0;
     if (open === PIPELINED_MAX) {
       const { lines, onTurnedAway } = this.#options;
-      const why = "too many HTTP requests came over it at one time";
+      const why = "it pipelined too many HTTP requests";
       onTurnedAway();
       lines.warn(why, { remote: remoteOf(socket) }, `cut a connection: ${why}`);
       socket.destroy();
@@ -303,9 +303,13 @@ export class ConnectionGate {
     if (this.#waiting.size <= this.#options.waitingMax) return;
     const [oldest] = this.#waiting;
     if (oldest === undefined) return;
-    const why = `too many connections that are no ${this.#options.who} yet`;
+    const why = `too many connections from ${this.#options.who} are waiting for their handshake`;
     this.#options.onTurnedAway();
-    this.#options.lines.warn(why, { remote: remoteOf(oldest as Socket) }, `cut the oldest of ${why}`);
+    this.#options.lines.warn(
+      why,
+      { remote: remoteOf(oldest as Socket) },
+      `cut the oldest connection: ${why}`,
+    );
     this.#waiting.delete(oldest);
     // A client would take a silent close to mean that the node requires TLS. The write is not awaited, because the file
     // descriptor is needed now.
@@ -341,9 +345,9 @@ export class ConnectionGate {
   }
 
   #kindOf(error: NodeJS.ErrnoException): string {
-    if (error.code === TIMED_OUT) return "no request came in time";
-    if (!isTlsHandshake(error)) return "what came is no HTTP";
-    return `TLS came, and this address speaks none without ${CERTIFICATE_FLAGS[this.#options.who]}`;
+    if (error.code === TIMED_OUT) return "it sent no request in time";
+    if (!isTlsHandshake(error)) return "it sent invalid HTTP";
+    return `it tried TLS, which this address does not use without ${CERTIFICATE_FLAGS[this.#options.who]}`;
   }
 }
 

@@ -21,8 +21,8 @@ export interface ConnectionMonitorOptions {
 /** The minimum interval between summing the sizes. Summing a few thousand connections takes under a millisecond. */
 const SIZES_EVERY_MS = 20;
 
-const UNREAD = "too many bytes of replies wait unread, and it has most of them";
-const PARTIAL = "too many bytes of frames are not whole, and it has most of them";
+const UNREAD = "too many replies are unread, and this client has the most";
+const PARTIAL = "incomplete frames use too much memory, and this client has the most";
 
 /**
  * Checks all client connections periodically. It drops half-open connections, and bounds the clients' total memory by

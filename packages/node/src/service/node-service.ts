@@ -100,7 +100,7 @@ export class NodeService implements Service {
       return refusal === null;
     };
     if (await serving.data.snapshots.save(about, write, isAllowed)) return refusal;
-    return overloaded("this node saves as many snapshots as it may at one time: ask later");
+    return overloaded("this node is saving too many snapshots at once: try again later");
   }
 
   connect(client: ServiceClient): ServiceConnection {

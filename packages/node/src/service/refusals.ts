@@ -43,11 +43,11 @@ export function refusalOf(refused: Refused): RequestRefusal {
     case "NOT_A_NUMBER":
       return { code, message: "the key's value is not the decimal text of a safe integer" };
     case "COUNTER_OVERFLOW":
-      return { code, message: "the sum would be beyond 2^53 - 1, or its negative" };
+      return { code, message: "the sum would be outside the range ±(2^53 - 1)" };
     case "LEASE_EXISTS":
       return { code, message: "a lease with that id exists already" };
     case "KEY_NOT_FOUND":
-      return { code, message: "the key is not there, so it has no value or lease to keep" };
+      return { code, message: "the key does not exist, so it has no value or lease to keep" };
     case "LEASE_NOT_FOUND":
       return leaseNotFound(facts["lease"] ?? 0);
     case "SESSION_EXPIRED":
@@ -57,7 +57,7 @@ export function refusalOf(refused: Refused): RequestRefusal {
     case "PREDECESSOR_FAILED":
       return { code, message: `the predecessor, ${facts["predecessor"] ?? 0}, was refused` };
     case "OUTCOME_UNKNOWN":
-      return { code, message: "the client said that it has the answer, so that was forgotten" };
+      return { code, message: "the result was discarded, because the client had confirmed receiving it" };
     case "CATALOG_VERSION_CONFLICT": {
       const { version = 0 } = facts;
       return { code, message: `the catalog has version ${version}`, version };
@@ -74,10 +74,10 @@ export function refusalOf(refused: Refused): RequestRefusal {
       return { code, message: `the limit is reached: ${named(facts)}`, retryAfterMs: TABLE_FULL_RETRY_MS };
     case "TOO_LARGE": {
       const [limit = null] = Object.values(facts);
-      return { code, message: `it takes more than the cluster allows: ${named(facts)}`, limit };
+      return { code, message: `the request exceeds a limit of the cluster: ${named(facts)}`, limit };
     }
     case "INVALID_ARGUMENT":
-      return { code, message: `it does not fit what is there: ${named(facts)}` };
+      return { code, message: `the request conflicts with the stored state: ${named(facts)}` };
     case "WRONG_ROUTE": {
       const { catalogVersion = 0, group = 0 } = facts;
       return { code, message: `a key belongs to group ${group}`, version: catalogVersion };
@@ -127,6 +127,6 @@ function named(facts: Readonly<Record<string, number>>): string {
   return (
     Object.entries(facts)
       .map(([name, value]) => `${name} is ${value}`)
-      .join(", ") || "no more is known"
+      .join(", ") || "no details"
   );
 }

@@ -16,7 +16,7 @@ export async function startNode(options?: GivenNodeOptions, parts: NodeParts = {
   const cluster = await startTestCluster({ nodes: 1 }, parts);
   const [name = ""] = cluster.names;
   const node = cluster.node(name);
-  if (node === null) throw new Error("the only node of a cluster with a leader runs");
+  if (node === null) throw new Error("the test cluster's only node is not running");
   return {
     name,
     endpoint: node.endpoint,

@@ -115,7 +115,7 @@ describe("what strangers may take of a node (C7)", () => {
     for (let i = 0; i < 5_000; i += 1) ponging.socket.pong();
     expect(await ponging.closed).to.deep.equal({
       code: CLOSE_PROTOCOL_ERROR,
-      reason: "it pings without end",
+      reason: "it sent too many pings",
     });
   });
 

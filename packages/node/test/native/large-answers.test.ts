@@ -206,7 +206,7 @@ describe("what all clients together leave in memory (C7)", () => {
     await untilCut(clients, () => watchman.received(1_100));
     expect(clients.map(({ cut }) => cut)).to.deep.equal([
       null,
-      "too many bytes of frames are not whole, and it has most of them",
+      "incomplete frames use too much memory, and this client has the most",
       null,
     ]);
   });

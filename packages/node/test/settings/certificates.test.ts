@@ -113,12 +113,12 @@ describe("the certificates of an address, while the node runs", () => {
     const bare = parseNodeOptions({ ...own, insecure: true }, {});
     expect(LiveCertificates.ofClientAddress(bare, logger)).to.equal(null);
     expect(LiveCertificates.ofPeerAddress(bare, logger)).to.equal(null);
-    const they = "clients come to 10.0.0.1:7401";
-    expect(said).to.deep.equal([`${they} in the clear (--insecure): nobody is kept out`]);
+    const they = "clients connect to 10.0.0.1:7401";
+    expect(said).to.deep.equal([`${they} without TLS (--insecure): anyone can connect`]);
     const encrypted = parseNodeOptions({ ...own, ...CLIENT_TLS, advertiseClient: "127.0.0.1:7401" }, {});
     LiveCertificates.ofClientAddress(encrypted, logger);
     expect(said.slice(1)).to.deep.equal([
-      `${they} and show no certificate (--client-cert-auth): nobody is kept out`,
+      `${they} without a certificate (see --client-cert-auth): anyone can connect`,
     ]);
     const mutual = { ...own, ...CLIENT_MUTUAL_TLS, advertiseClient: "127.0.0.1:7401" };
     LiveCertificates.ofClientAddress(parseNodeOptions(mutual, {}), logger);

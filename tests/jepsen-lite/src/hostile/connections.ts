@@ -111,7 +111,7 @@ export function badConnections(connections: number): readonly Misbehaviour[] {
     {
       name: "garbage instead of HTTP",
       sends: "1 KiB of garbage, over and over",
-      logLine: /what came is no HTTP/,
+      logLine: /it sent invalid HTTP/,
       mustSee: ["HTTP 400"],
       run: (scene) => again(scene, (socket) => socket.write(garbage(KIB))),
     },
@@ -149,14 +149,14 @@ export function badConnections(connections: number): readonly Misbehaviour[] {
     {
       name: "connections without a word",
       sends: `${crowdSize} connections that send nothing`,
-      logLine: /no request came in time/,
+      logLine: /it sent no request in time/,
       mustSee: ["HTTP 408"],
       run: (scene) => crowd(scene, crowdSize, async () => undefined),
     },
     {
       name: "slow HTTP",
       sends: `${crowdSize} connections with a head of HTTP that does not end`,
-      logLine: /no request came in time/,
+      logLine: /it sent no request in time/,
       mustSee: ["HTTP 408"],
       run: (scene) =>
         crowd(scene, crowdSize, async ({ socket }) => {
@@ -182,7 +182,7 @@ export function badConnections(connections: number): readonly Misbehaviour[] {
     {
       name: "frames that do not end",
       sends: `${crowdSize} clients with 3.5 of the 4 MiB of a frame`,
-      logLine: /frames are not whole|a frame of it did not end/,
+      logLine: /incomplete frames use too much memory|it left a frame incomplete/,
       mustSee: ["cut"],
       run: (scene) => {
         const part = frame("binary", Buffer.alloc(3.5 * MIB), 4 * MIB);
@@ -194,7 +194,7 @@ export function badConnections(connections: number): readonly Misbehaviour[] {
     {
       name: "clients that never read",
       sends: `${crowdSize >> 1} clients that ask for 64 MiB each, and read nothing`,
-      logLine: /replies wait unread|does not read its replies|silent and answered no ping/,
+      logLine: /replies are unread|does not read its replies|silent and answered no ping/,
       mustSee: [CUT_BY_NODE],
       run: async (scene) => {
         const key = Buffer.from("hostile/large");

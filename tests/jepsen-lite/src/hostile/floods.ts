@@ -100,7 +100,7 @@ export const FLOODS: readonly Misbehaviour[] = [
   {
     name: "flood of pings",
     sends: `${FLOODERS} clients: pings without end`,
-    logLine: /it pings without end/,
+    logLine: /it sent too many pings/,
     mustSee: ["closed 1002"],
     run: (scene) =>
       flood(scene, FLOODERS, Buffer.concat(Array.from({ length: 64 }, () => frame("ping", Buffer.alloc(4))))),

@@ -26,7 +26,7 @@ const SWEEP_MS = 250;
 
 const TOO_MANY: RequestRefusal = {
   code: "OVERLOADED",
-  message: "too many passwords wait for their check",
+  message: "too many logins are waiting for a password check",
   retryAfterMs: 1_000,
 };
 

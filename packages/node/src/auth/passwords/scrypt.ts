@@ -71,7 +71,7 @@ function paddingMark(password: Uint8Array): number {
 
 function parse(hash: string): Setting {
   const [head, ln, r, p, salt = ""] = HASH.exec(hash) ?? [];
-  if (head === undefined) throw new Error("a stored hash is none of scrypt");
+  if (head === undefined) throw new Error("a stored password hash is not in scrypt format");
   return { ln: Number(ln), r: Number(r), p: Number(p), salt: Buffer.from(salt, "base64") };
 }
 

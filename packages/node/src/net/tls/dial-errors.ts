@@ -19,7 +19,7 @@ export function whyNotDialled(error: Error, isSecure: boolean): string {
 /** Describes an HTTP response that rejected the upgrade to the peer protocol, for the log. */
 export function refusalOf({ statusCode = 0, statusMessage = "" }: IncomingMessage): string {
   const fault = tlsFaultOfAnswer(statusCode, statusMessage);
-  return fault === null ? `what is there answers HTTP ${statusCode}, and is no peer address` : inWords(fault);
+  return fault === null ? `it answered HTTP ${statusCode}, so it is not a peer address` : inWords(fault);
 }
 
 /** Describes a TLS fault and how the operator can fix it. */

@@ -129,8 +129,8 @@ function warnOfOpenDoor(
 ): void {
   if (isLoopback(listen.host) || (files !== null && files.ca !== null)) return;
   const address = formatHostPort(listen);
-  const how = files === null ? "in the clear (--insecure)" : "and show no certificate (--client-cert-auth)";
-  logger.warn({ address }, `${who} come to ${address} ${how}: nobody is kept out`);
+  const how = files === null ? "without TLS (--insecure)" : "without a certificate (see --client-cert-auth)";
+  logger.warn({ address }, `${who} connect to ${address} ${how}: anyone can connect`);
 }
 
 /** Returns a fingerprint that changes when any of the files is written, replaced, removed or has its mode changed. */

@@ -42,7 +42,7 @@ export function handshakeFailure(error: NodeJS.ErrnoException): HandshakeFailure
   const { code = "", message } = error;
   if (!/^ERR_(?:SSL|TLS)_/.test(code)) return null;
   if (code === "ERR_SSL_HTTP_REQUEST") {
-    const kind = "plain HTTP came, and this address speaks TLS only";
+    const kind = "it sent plain HTTP, but this address requires TLS";
     return { kind, why: kind };
   }
   const kind = "TLS failed";

@@ -139,5 +139,5 @@ export function decodedReply(reply: WireReply): Reply {
 export function repliesIn(bytes: Buffer): readonly Reply[] {
   const frame = decodeNodeFrame(bytes);
   if (frame.kind === "replies") return frame.replies;
-  throw new ProtocolError(`a frame of the kind ${frame.kind} stands among the leader's replies`);
+  throw new ProtocolError(`a frame of the kind ${frame.kind} was found among the leader's replies`);
 }

@@ -28,7 +28,7 @@ export class ForwardConnection implements ForwardingMember {
   readonly #back: ReplyChannel;
   readonly #handler: ForwardHandler;
   readonly #reader = new ByteReader(
-    (message) => new ProtocolError(`the forwarded writes are none: ${message}`),
+    (message) => new ProtocolError(`the forwarded writes are malformed: ${message}`),
   );
   #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
   /** Measures the encoded size of `#results`. */

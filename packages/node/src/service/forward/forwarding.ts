@@ -25,7 +25,7 @@ export class Forwarding implements ForwardEnds {
   readonly #options: ForwardingOptions;
   readonly #members = new WeakMap<ReplyChannel, ForwardConnection>();
   readonly #reader = new ByteReader(
-    (message) => new ProtocolError(`the leader's results are none: ${message}`),
+    (message) => new ProtocolError(`the leader's results are malformed: ${message}`),
   );
   #toFlush: ForwardConnection[] = [];
 

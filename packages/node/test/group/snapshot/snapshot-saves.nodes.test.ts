@@ -144,7 +144,7 @@ describe("snapshots that are saved (C7)", () => {
         return null;
       });
       expect(refused.status).to.equal(503);
-      expect(await refused.text()).to.contain("as many snapshots as it may");
+      expect(await refused.text()).to.contain("too many snapshots at once");
       first.abort();
       await until(
         "there is room again",

@@ -158,7 +158,7 @@ export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
   {
     name: "gRPC: readers that stop",
     sends: `${CLIENTS} clients: gets of 16 kB without end, and nothing is read`,
-    logLine: /cut a client: (?:its responses are not read|too many bytes of replies|it is silent)/,
+    logLine: /cut a client: (?:its responses are not read|too many replies are unread|it is silent)/,
     mustSee: [CUT_BY_NODE],
     secondsMin: 12,
     run: flood({
@@ -177,7 +177,7 @@ export const ETCD_API_FLOODS: readonly Misbehaviour[] = [
   {
     name: "gRPC: requests that never end",
     sends: `${CLIENTS} clients: the first 16 kB of puts of 1 MB, on ever more streams`,
-    logLine: /too many bytes of frames are not whole/,
+    logLine: /incomplete frames use too much memory/,
     mustSee: [CUT_BY_NODE],
     run: flood({ next: (client) => call(client.nextId(), PUT, message(Buffer.alloc(16_000), 1e6), 0) }),
   },
