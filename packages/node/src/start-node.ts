@@ -6,7 +6,7 @@ import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
 import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
-import type { LogPlace } from "./log-lines/logger.js";
+import type { LogContext } from "./log-lines/logger.js";
 import { Timings } from "./base/timings.js";
 import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
@@ -32,9 +32,9 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
   createDirectory(options.dataDir);
   const timings = new Timings();
   let node: Node | null = null;
-  const place = (): LogPlace => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
-  const logger = createLogger(options.logLevel, options.name, place, options);
-  for (const remark of settleIn(options)) logger.warn(remark);
+  const context = (): LogContext => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
+  const logger = createLogger(options.logLevel, options.name, context, options);
+  for (const remark of prepareDirectory(options)) logger.warn(remark);
   const lines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),
@@ -67,7 +67,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
 }
 
 /** Marks the mounted disks before anything is written to them, and returns warnings about the data directory. */
-function settleIn({ dataDir, start }: NodeOptions): readonly string[] {
+function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
   // Without --init or --join, an empty directory is rejected anyway, so unmarked disks need no warning.
   return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];

@@ -11,7 +11,7 @@ import type { Authenticator } from "./authenticator.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 import { Audit } from "./audit.js";
-import { commandOf, faultOf, objectionTo } from "./changes.js";
+import { commandOf, validateChange, checkSettings } from "./changes.js";
 import { authorize } from "./authorize.js";
 import { Login, OwnLogin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
@@ -132,21 +132,21 @@ export class Authority implements Authenticator {
     const { address } = base;
     const known = this.users();
     if (known === null) return this.noUsers();
-    const cameMs = performance.now();
+    const arrivedMs = performance.now();
     const users = async (): Promise<UsersView> => {
-      if (this.#caughtUp.fromMs < cameMs) await this.catchUp();
+      if (this.#caughtUp.fromMs < arrivedMs) await this.catchUp();
       return this.users() ?? known;
     };
-    const asking = { address, name: storedName(name), connection: base, isWanted };
-    const fits = asking.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
+    const request = { address, name: storedName(name), connection: base, isWanted };
+    const fits = request.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
     // The password is copied so that a queued login does not keep its whole frame alive.
     const user: User | null | RequestRefusal = fits
-      ? await this.#passwords.check(asking, { password: Uint8Array.from(password), legacyForm }, users)
+      ? await this.#passwords.check(request, { password: Uint8Array.from(password), legacyForm }, users)
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
     // The audit line names the user only if it exists, because people sometimes type a password as the name.
-    this.audit.refused(new Login(address, 0, asking.name), WRONG_PASSWORD);
+    this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
     return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
 
@@ -211,7 +211,7 @@ export class Authority implements Authenticator {
       serving()
         ?.group.members.list()
         .map(({ peer }) => peer) ?? [];
-    const objection = faultOf(change) ?? objectionTo(change, { options, users, peers });
+    const objection = validateChange(change) ?? checkSettings(change, { options, users, peers });
     if (objection !== null || (denial !== null && "password" in change))
       return denial === null ? (objection as RequestRefusal) : (behind ?? denial);
     return commandOf(change, this.#passwords, { address: login.address, isWanted });

@@ -22,7 +22,7 @@ export function authorize(need: ReadNeed, login: Login | undefined, users: Users
   const rights = rightsOf(login, users);
   if (rights === null) return NO_LOGIN;
   if (typeof need === "string") return need === "login" || rights.isRoot ? null : NOT_ROOT;
-  return worded("start" in need ? rights.toRead(need) : rights.toRun(need));
+  return toDenial("start" in need ? rights.toRead(need) : rights.toRun(need));
 }
 
 /** Authorizes a read of the native protocol. The caller still filters listings and checks a lease's keys. */
@@ -35,10 +35,10 @@ export function authorizeRead(
   if (!users.enabled || request.op === Op.authQuery) return null;
   const rights = rightsOf(login, users);
   if (rights === null) return NO_LOGIN;
-  if (request.op === Op.get) return worded(rights.toReadKey(request.key));
-  if (request.op === Op.range) return worded(rights.toRead(request.range));
-  if (request.op === Op.txn) return worded(rights.toRun(request));
-  if (request.op === Op.streamInfo) return worded(rights.toReadStream(request.name));
+  if (request.op === Op.get) return toDenial(rights.toReadKey(request.key));
+  if (request.op === Op.range) return toDenial(rights.toRead(request.range));
+  if (request.op === Op.txn) return toDenial(rights.toRun(request));
+  if (request.op === Op.streamInfo) return toDenial(rights.toReadStream(request.name));
   return authorize(accessLevelFor(request.op), login, users);
 }
 
@@ -52,6 +52,6 @@ export function authorizeLeaseKeys(
   return { code: "PERMISSION_DENIED", message: "the user may not read all keys of the lease" };
 }
 
-function worded(refused: Refused | null): RequestRefusal | null {
+function toDenial(refused: Refused | null): RequestRefusal | null {
   return refused === null ? null : denialOf(refused);
 }

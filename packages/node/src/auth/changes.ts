@@ -6,7 +6,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { isLoopback, parseHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
 import { storedName } from "./names.js";
-import type { Asking, Passwords } from "./passwords/passwords.js";
+import type { PasswordRequest, Passwords } from "./passwords/passwords.js";
 import { isEmptyPassword, newSecret } from "./passwords/scrypt.js";
 
 const ADDING: ReadonlySet<AuthChange["kind"]> = new Set(["userAdd", "roleAdd", "userGrant", "roleAllow"]);
@@ -29,12 +29,12 @@ export interface ChangeContext {
 }
 
 /** Checks that a change is well-formed. The native protocol's decoder has already done most of these checks. */
-export function faultOf(change: AuthChange): RequestRefusal | null {
+export function validateChange(change: AuthChange): RequestRefusal | null {
   if (!("name" in change)) return null;
   if (change.name === "" && (change.kind === "userAdd" || change.kind === "roleAdd"))
     return { code: "INVALID_ARGUMENT", message: "the name is empty" };
   if (Buffer.byteLength(change.name) > AUTH_NAME_BYTES_MAX) return tooLong("name", AUTH_NAME_BYTES_MAX);
-  if ("password" in change) return change.password === null ? null : faultOfPassword(change.password);
+  if ("password" in change) return change.password === null ? null : validatePassword(change.password);
   const range = "permission" in change ? change.permission.range : "range" in change ? change.range : null;
   return range !== null && isEmpty(range)
     ? { code: "INVALID_ARGUMENT", message: "the range ends at or before its start" }
@@ -42,7 +42,7 @@ export function faultOf(change: AuthChange): RequestRefusal | null {
 }
 
 /** Rejects an empty password, which usually comes from an unset variable in a script. */
-export function faultOfPassword(password: Uint8Array): RequestRefusal | null {
+export function validatePassword(password: Uint8Array): RequestRefusal | null {
   if (password.length > PASSWORD_BYTES_MAX) return tooLong("password", PASSWORD_BYTES_MAX);
   if (!isEmptyPassword(password)) return null;
   const message = password.length === 0 ? "the password is empty" : "the password has only zero bytes";
@@ -50,7 +50,7 @@ export function faultOfPassword(password: Uint8Array): RequestRefusal | null {
 }
 
 /** Checks a change against this node's settings. The state machine cannot, because members' settings differ (F1). */
-export function objectionTo(change: AuthChange, context: ChangeContext): RequestRefusal | null {
+export function checkSettings(change: AuthChange, context: ChangeContext): RequestRefusal | null {
   const { options, users } = context;
   if (change.kind === "enable")
     return change.force || users.enabled || arePeersSecured(context) ? null : PEERS_NOT_SECURED;
@@ -67,7 +67,7 @@ export function objectionTo(change: AuthChange, context: ChangeContext): Request
 export async function commandOf(
   change: AuthChange,
   passwords: Passwords,
-  asking: Omit<Asking, "name">,
+  request: Omit<PasswordRequest, "name">,
 ): Promise<Command | RequestRefusal> {
   const command = (stored: UsersChange): Command => ({ kind: "authChange", change: stored });
   if (!("name" in change)) return command({ kind: change.kind });
@@ -76,7 +76,7 @@ export async function commandOf(
   if (!("password" in change)) return command({ ...change, name });
   const { kind, password } = change;
   const secret =
-    password === null ? newSecret("") : await passwords.secretOf({ ...asking, name: "" }, password);
+    password === null ? newSecret("") : await passwords.secretOf({ ...request, name: "" }, password);
   return "code" in secret ? secret : command({ kind, name, secret });
 }
 

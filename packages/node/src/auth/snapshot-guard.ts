@@ -15,15 +15,15 @@ const MAY_BE_ON = unavailable(
  */
 export async function snapshotRefusal(
   authority: Authority,
-  whoAsks: () => Login | Promise<Login | RequestRefusal>,
+  authenticate: () => Login | Promise<Login | RequestRefusal>,
 ): Promise<RequestRefusal | null> {
   if (!authority.enabled) {
-    const [someone] = authority.users()?.all() ?? [];
-    if (someone === undefined) return null;
+    const [firstUser] = authority.users()?.all() ?? [];
+    if (firstUser === undefined) return null;
     await authority.catchUp();
     if (authority.isConfirmed && !authority.enabled) return null;
   }
-  const login = await whoAsks();
+  const login = await authenticate();
   if (!(login instanceof Login)) return login;
   if (authority.enabled) return authority.refusalOf(login, "root");
   const users = authority.users();

@@ -33,9 +33,9 @@ export interface HttpRoutesOptions extends StatusSource {
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
-  const inTurn = takingTurns();
+  const enqueue = serialQueue();
   return (request, response, protocols) => {
-    answer(options, inTurn, request, response, protocols).catch((error: unknown) => {
+    answer(options, enqueue, request, response, protocols).catch((error: unknown) => {
       json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
@@ -43,7 +43,7 @@ export function httpRoutes(
 
 async function answer(
   options: HttpRoutesOptions,
-  inTurn: ReturnType<typeof takingTurns>,
+  enqueue: ReturnType<typeof serialQueue>,
   request: IncomingMessage,
   response: ServerResponse,
   protocols: CombinedHandler,
@@ -80,7 +80,7 @@ async function answer(
       return;
     }
     case "/v1/status":
-      await status(options, inTurn, request, response, url.searchParams);
+      await status(options, enqueue, request, response, url.searchParams);
       return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, request, response);
@@ -131,7 +131,7 @@ function healingOf({ authority, serving }: HttpRoutesOptions): string | null {
 
 async function status(
   options: HttpRoutesOptions,
-  inTurn: ReturnType<typeof takingTurns>,
+  enqueue: ReturnType<typeof serialQueue>,
   request: IncomingMessage,
   response: ServerResponse,
   query: URLSearchParams,
@@ -144,7 +144,7 @@ async function status(
     return;
   }
   const found = await (hash
-    ? inTurn(request, () => nodeStatus(options, text === null ? true : revision))
+    ? enqueue(request, () => nodeStatus(options, text === null ? true : revision))
     : nodeStatus(options, false));
   json(response, 200, found && forAnybody(found, options.authority));
 }
@@ -155,7 +155,7 @@ async function checkpoint(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesPage(request, response)) return;
+  if (rejectsBrowser(request, response)) return;
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
   if (index === null)
@@ -165,7 +165,7 @@ async function checkpoint(
 
 /** Asks the leader to resume expiry after a restore. The caller repeats the request until `expiryHeld` is false. */
 function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, response: ServerResponse): void {
-  if (refusesPage(request, response)) return;
+  if (rejectsBrowser(request, response)) return;
   const group = options.serving()?.group;
   if (group?.leads !== true || !group.hasData || !group.time.isSettled) {
     json(response, 503, { error: "this node does not lead" });
@@ -176,7 +176,7 @@ function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, resp
 }
 
 /** Rejects cross-site requests from web pages, which browsers mark with an `origin` header. */
-function refusesPage(request: IncomingMessage, response: ServerResponse): boolean {
+function rejectsBrowser(request: IncomingMessage, response: ServerResponse): boolean {
   if (request.headers.origin === undefined) return false;
   json(response, 403, { error: "requests from web pages are not served" });
   return true;
@@ -190,7 +190,7 @@ async function snapshot(
   url: URL,
 ): Promise<void> {
   const linearizable = url.searchParams.get("consistency") !== "serializable";
-  if (refusesPage(request, response)) return;
+  if (rejectsBrowser(request, response)) return;
   const failed = failureOf(options)?.reason ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
   const snapshots = options.snapshots();
@@ -214,7 +214,7 @@ async function snapshot(
 }
 
 /** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */
-function takingTurns(): <T>(request: IncomingMessage, act: () => Promise<T>) => Promise<T | null> {
+function serialQueue(): <T>(request: IncomingMessage, act: () => Promise<T>) => Promise<T | null> {
   let last: Promise<unknown> = Promise.resolve();
   return (request, act) => {
     const mine = last.then(() => (request.socket.destroyed ? null : act()));

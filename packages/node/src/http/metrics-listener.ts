@@ -14,7 +14,7 @@ const PROBES = new Set(
 const CLOSED = "--status-access closes /metrics here: ask the client address, which takes a login\n";
 const NOT_HERE = "this address has only /metrics, /health, /ready, /livez and /readyz\n";
 /** The limit on connections and on concurrent requests. Only scrapers and probes use this address. */
-const VISITORS_MAX = 32;
+const CONNECTIONS_MAX = 32;
 
 interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "onRequest" | "onTurnedAway"> {
   /** True if `--status-access` allows unauthenticated access to the metrics. */
@@ -24,18 +24,18 @@ interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "
 /** Serves `--listen-metrics`: plain HTTP for Prometheus and health probes, which may lack a client certificate. */
 export class MetricsListener {
   readonly #http: Server;
-  readonly #door: ConnectionGate;
+  readonly #gate: ConnectionGate;
 
   constructor(
     { handshakeMs, silenceMs }: { readonly handshakeMs: number; readonly silenceMs: number },
     { areMetricsOpen, lines, onRequest, onTurnedAway }: MetricsListenerOptions,
   ) {
     this.#http = createHttpServer(handshakeMs, null);
-    this.#door = new ConnectionGate({
+    this.#gate = new ConnectionGate({
       who: "clients",
       handshakeMs,
-      waitingMax: VISITORS_MAX,
-      requestsMax: VISITORS_MAX,
+      waitingMax: CONNECTIONS_MAX,
+      requestsMax: CONNECTIONS_MAX,
       unreadMs: silenceMs,
       lines,
       onTurnedAway,
@@ -50,7 +50,7 @@ export class MetricsListener {
         refuseUpgrade(socket, "HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n"),
       wantsCertificates: false,
     });
-    this.#door.guard(this.#http);
+    this.#gate.guard(this.#http);
   }
 
   /** @throws {ListenError} */
@@ -59,12 +59,12 @@ export class MetricsListener {
   }
 
   look(nowMs: number): void {
-    this.#door.look(nowMs);
+    this.#gate.look(nowMs);
   }
 
   close(): void {
     this.#http.close();
     this.#http.closeAllConnections();
-    this.#door.close();
+    this.#gate.close();
   }
 }

@@ -22,12 +22,12 @@ export class LineOutput {
   gapLine: (count: number) => string = (count) => `${count} lines were dropped\n`;
   readonly #writeNow: WriteNow;
   /** The remainder of a partly written line. It is never dropped, because two lines would then run together. */
-  #begun: Buffer | null = null;
+  #remainder: Buffer | null = null;
   readonly #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #dropped = 0;
   /** The number of dropped lines that no gap line has reported yet. */
-  #untold = 0;
+  #unreported = 0;
   #retry: Timer | null = null;
 
   constructor(writeNow: WriteNow, waitingBytesMax: number) {
@@ -50,7 +50,7 @@ export class LineOutput {
     while (this.#waitingBytes > this.waitingBytesMax && this.#waiting.length > 1) {
       this.#shift();
       this.#dropped += 1;
-      this.#untold += 1;
+      this.#unreported += 1;
     }
   }
 
@@ -72,15 +72,16 @@ export class LineOutput {
     try {
       for (;;) {
         const next =
-          this.#begun ?? (this.#untold > 0 ? Buffer.from(this.gapLine(this.#untold)) : this.#waiting[0]);
+          this.#remainder ??
+          (this.#unreported > 0 ? Buffer.from(this.gapLine(this.#unreported)) : this.#waiting[0]);
         if (next === undefined) return "written";
         const taken = this.#writeNow(next);
         if (taken === 0) return "full";
-        if (this.#begun === null) {
-          if (this.#untold > 0) this.#untold = 0;
+        if (this.#remainder === null) {
+          if (this.#unreported > 0) this.#unreported = 0;
           else this.#shift();
         }
-        this.#begun = taken < next.length ? next.subarray(taken) : null;
+        this.#remainder = taken < next.length ? next.subarray(taken) : null;
       }
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === "EAGAIN" ? "full" : "failed";

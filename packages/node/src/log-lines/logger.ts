@@ -9,22 +9,22 @@ import type { LogLimits } from "./standard-streams.js";
 export type { Logger } from "pino";
 
 /** The fields that every log line carries in addition to the node's name. */
-export interface LogPlace {
+export interface LogContext {
   readonly group: number;
   readonly term: number;
 }
 
 /**
- * Creates a logger that writes to standard output. `place` is called for every line. Logging never blocks, because a
+ * Creates a logger that writes to standard output. `context` is called for every line. Logging never blocks, because a
  * hung log service or a full log disk would otherwise stop every node that writes to it.
  */
 export function createLogger(
   level: LogLevel,
   node: string,
-  place: () => LogPlace,
+  context: () => LogContext,
   settings?: LogLimits & { readonly logStyle?: LogStyle },
 ): Logger {
-  const options = { level, base: { node }, mixin: place };
+  const options = { level, base: { node }, mixin: context };
   const reader = { isTerminal: process.stdout.isTTY, env: process.env };
   const format = lineFormat(settings?.logStyle ?? "auto", reader);
   const output = standardOutput(settings);

@@ -11,32 +11,35 @@ const LINE_EVERY_MS = 2_000;
 export class OpeningLines {
   readonly #logger: Logger;
   readonly #now: () => number;
-  #toldMs: number;
+  #loggedAtMs: number;
   #records = 0;
 
   constructor(logger: Logger, now: () => number = () => performance.now()) {
     this.#logger = logger;
     this.#now = now;
-    this.#toldMs = now();
+    this.#loggedAtMs = now();
   }
 
   log(segments: number, segmentsTotal: number): void {
-    this.#tell({ opening: "log", segments }, `read ${segments} of ${segmentsTotal} segments of the log`);
+    this.#logProgress(
+      { opening: "log", segments },
+      `read ${segments} of ${segmentsTotal} segments of the log`,
+    );
   }
 
   /** Reports that `records` more records of the store have been scanned. */
   store(records: number): void {
     this.#records += records;
-    this.#tell(
+    this.#logProgress(
       { opening: "store", records: this.#records },
       `went through ${this.#records} records of the store`,
     );
   }
 
-  #tell(facts: Readonly<Record<string, unknown>>, line: string): void {
+  #logProgress(facts: Readonly<Record<string, unknown>>, line: string): void {
     const nowMs = this.#now();
-    if (nowMs - this.#toldMs < LINE_EVERY_MS) return;
-    this.#toldMs = nowMs;
+    if (nowMs - this.#loggedAtMs < LINE_EVERY_MS) return;
+    this.#loggedAtMs = nowMs;
     this.#logger.info(facts, line);
   }
 }

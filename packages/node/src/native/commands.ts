@@ -93,13 +93,13 @@ export function envelopeOf(
   place: SessionPlace | null,
   user = 0,
 ): Envelope {
-  const envelope = placeOf(request, place);
+  const envelope = sessionEnvelope(request, place);
   if (user === 0) return envelope;
   const { session, number, answeredBelow, predecessor } = envelope;
   return { session, number, answeredBelow, predecessor, user };
 }
 
-function placeOf(request: WriteRequest | AuthChangeRequest, place: SessionPlace | null): Envelope {
+function sessionEnvelope(request: WriteRequest | AuthChangeRequest, place: SessionPlace | null): Envelope {
   if (place === null) return NO_SESSION;
   const { session, answeredBelow } = place;
   switch (request.op) {
@@ -118,7 +118,7 @@ function placeOf(request: WriteRequest | AuthChangeRequest, place: SessionPlace 
 }
 
 /** Returns the error message for a write that requires a session, or null if the write does not require one. */
-export function needOfSession(request: WriteRequest): string | null {
+export function missingSessionMessage(request: WriteRequest): string | null {
   if (request.op === Op.sessionClose || request.op === Op.sessionKeepAlive) {
     return "this operation needs a session, but the frame names none";
   }

@@ -40,7 +40,7 @@ import { refusalReply } from "../service/refusals.js";
 const CUT_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
-const ENDLESS = "it sent too many pings";
+const TOO_MANY_PINGS = "it sent too many pings";
 /** Once this many bytes of replies are buffered, they are sent without waiting for the end of the turn. */
 const FLUSH_BYTES = 1024 * 1024;
 /** Frames above this average size are written separately, because joining them would cost more than it saves. */
@@ -118,7 +118,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       host.address.limits.handshakeMs,
     );
     socket.on("data", (bytes: Buffer) => {
-      host.address.throttle.came(this, bytes.length);
+      host.address.throttle.received(this, bytes.length);
       host.address.received(bytes.length);
     });
     webSocket.on("message", (data, isBinary) => {
@@ -128,12 +128,12 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       else this.#cut("it broke the protocol", "text frames are not supported");
     });
     webSocket.on("pong", (data: Buffer) => {
-      if (!this.#isCut() && !this.#keepAlive.heardPong(data)) this.#cut(ENDLESS, null);
+      if (!this.#isCut() && !this.#keepAlive.heardPong(data)) this.#cut(TOO_MANY_PINGS, null);
     });
     webSocket.on("ping", (data: Buffer) => {
       if (this.#isCut()) return;
       if (this.#keepAlive.heardPing(data)) this.#wantTurnEnd();
-      else this.#cut(ENDLESS, null);
+      else this.#cut(TOO_MANY_PINGS, null);
     });
     webSocket.on("error", (error: NodeJS.ErrnoException) => {
       const isTooLarge = error.code === "WS_ERR_UNSUPPORTED_MESSAGE_LENGTH";
@@ -156,8 +156,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (answers > 0 && !this.#closed) this.#guarded(() => this.#inbox.sent(answers));
   }
 
-  goOn(): void {
-    if (!this.#closed) this.#guarded(() => this.#inbox.goOn());
+  resume(): void {
+    if (!this.#closed) this.#guarded(() => this.#inbox.resume());
   }
 
   flush(): void {
@@ -214,21 +214,21 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#wantTurnEnd();
     this.#answers += 1;
     this.#outbox.reply(reply, bytes);
-    this.#flushMuch();
+    this.#flushIfLarge();
   }
 
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
     if (this.#closed) return;
     this.#wantTurnEnd();
     this.#outbox.events(watchId, events, moreOfRevision);
-    this.#flushMuch();
+    this.#flushIfLarge();
   }
 
   send(frame: PackedFrame): void {
     if (this.#closed) return;
     this.#wantTurnEnd();
     this.#outbox.frame(frame);
-    this.#flushMuch();
+    this.#flushIfLarge();
   }
 
   applied(requestId: number, result: CommandResult): void {
@@ -257,7 +257,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   /** Destroys the connection without a close handshake, which the client would not read. */
   drop(why: string, kind = why): void {
     if (this.#closed) return;
-    this.#tellOfCut(kind, why);
+    this.#logCut(kind, why);
     this.#end();
     this.#webSocket.terminate();
   }
@@ -330,7 +330,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#write();
   }
 
-  #flushMuch(): void {
+  #flushIfLarge(): void {
     if (this.#outbox.bytes > FLUSH_BYTES) this.flush();
   }
 
@@ -346,7 +346,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   #cut(kind: string, detail: string | null, code = CLOSE_PROTOCOL_ERROR): void {
     if (this.#closed) return;
     const why = detail ?? kind;
-    this.#tellOfCut(kind, why);
+    this.#logCut(kind, why);
     // The reason may quote the client's multi-byte text, so it is truncated at a character boundary.
     const { read } = new TextEncoder().encodeInto(why, new Uint8Array(WHY_BYTES_MAX));
     this.#leave(code, why.slice(0, read));
@@ -370,7 +370,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#keptRequests.close();
   }
 
-  #tellOfCut(kind: string, why: string): void {
+  #logCut(kind: string, why: string): void {
     const { address } = this.#host;
     address.lines.warn(
       `cut a client's connection: ${kind}`,

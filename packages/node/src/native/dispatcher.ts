@@ -15,7 +15,7 @@ import { FIRST_GROUP } from "../group/open-group.js";
 import { unavailable } from "../base/refusals.js";
 import type { WriteAdmission } from "../service/writes/admission.js";
 import type { Requester } from "./requester.js";
-import { commandOf, envelopeOf, needOfSession } from "./commands.js";
+import { commandOf, envelopeOf, missingSessionMessage } from "./commands.js";
 import type { WriteRequest } from "./commands.js";
 import { OldRecords } from "./old-records.js";
 import { LeaderLeaseService } from "./leader-lease-service.js";
@@ -176,7 +176,7 @@ export class NativeDispatcher {
   #refusalOf(request: WriteRequest, command: Command, session: SessionPlace | null): RequestRefusal | null {
     // The decoder has already validated these completely.
     if (request.op === Op.put || request.op === Op.delete) return null;
-    const need = session === null ? needOfSession(request) : null;
+    const need = session === null ? missingSessionMessage(request) : null;
     if (need !== null) return invalid(need);
     if (request.op === Op.txn || request.op === Op.append || request.op === Op.increment) return null;
     try {

@@ -8,7 +8,7 @@ interface Delivery {
   readonly moreOfRevision: boolean;
   readonly watchIds: number[];
   /** The delivery's index in `#deliveries`. */
-  readonly place: number;
+  readonly index: number;
 }
 
 /**
@@ -42,21 +42,21 @@ export class EventFanOut {
     const [first] = events;
     if (first === undefined) return;
     const same = this.isShared ? this.#byFirst.get(first) : undefined;
-    if (same !== undefined && this.#takes(same, watchId, events, moreOfRevision)) {
+    if (same !== undefined && this.#canJoin(same, watchId, events, moreOfRevision)) {
       this.#bytes += WATCH_ID_BYTES;
       same.watchIds.push(watchId);
-      this.#lastOf.set(watchId, same.place);
+      this.#lastOf.set(watchId, same.index);
       return;
     }
     let eventBytes = 0;
     for (const { wire } of events) eventBytes += wire.bytes.length;
-    const place = this.#deliveries.length;
-    const delivery = { events, eventBytes, moreOfRevision, watchIds: [watchId], place };
+    const index = this.#deliveries.length;
+    const delivery = { events, eventBytes, moreOfRevision, watchIds: [watchId], index };
     this.#deliveries.push(delivery);
     this.#bytes += eventsFrameBytes(1, eventBytes);
     if (!this.isShared) return;
     this.#byFirst.set(first, delivery);
-    this.#lastOf.set(watchId, place);
+    this.#lastOf.set(watchId, index);
   }
 
   /** Encodes the pending deliveries as frames, and clears them. */
@@ -71,7 +71,7 @@ export class EventFanOut {
     );
   }
 
-  #takes(
+  #canJoin(
     delivery: Delivery,
     watchId: number,
     events: readonly EncodedEvent[],
@@ -80,7 +80,7 @@ export class EventFanOut {
     return (
       delivery.moreOfRevision === moreOfRevision &&
       eventsFrameBytes(delivery.watchIds.length + 1, delivery.eventBytes) <= this.#frameBytes &&
-      (this.#lastOf.get(watchId) ?? -1) < delivery.place &&
+      (this.#lastOf.get(watchId) ?? -1) < delivery.index &&
       areSame(delivery.events, events)
     );
   }

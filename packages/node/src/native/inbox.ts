@@ -32,17 +32,17 @@ export interface InboxOptions {
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
   /** Reports whether requests are queued. The connection stops reading its socket while they are. */
   readonly onFull: (isFull: boolean) => void;
-  /** The connection that the throttle wakes. It then calls the inbox's `goOn`. */
+  /** The connection that the throttle wakes. It then calls the inbox's `resume`. */
   readonly owner: Throttled;
 }
 
 /** A decoded frame whose requests have not all been started. */
-interface Begun {
+interface OpenFrame {
   readonly session: SessionPlace | null;
   readonly requests: readonly ClientRequest[];
   /** The frame's invalid requests, which are refused after the valid ones have started. */
   readonly refused: readonly RefusedRequest[];
-  readonly cameMs: number;
+  readonly arrivedMs: number;
   /** The frame's size divided by its number of requests. */
   readonly bytesEach: number;
   readonly pinsFrame: boolean;
@@ -53,8 +53,8 @@ interface Begun {
 export class Inbox {
   readonly #options: InboxOptions;
   readonly #window: RequestWindow;
-  #frames: { readonly bytes: Buffer; readonly cameMs: number }[] = [];
-  #begun: Begun | null = null;
+  #frames: { readonly bytes: Buffer; readonly arrivedMs: number }[] = [];
+  #openFrame: OpenFrame | null = null;
   #isFull = false;
 
   constructor(options: InboxOptions) {
@@ -64,29 +64,29 @@ export class Inbox {
 
   /** @throws {ProtocolError} if a frame is malformed. The caller must then close the connection. */
   add(bytes: Buffer): void {
-    this.#frames.push({ bytes, cameMs: performance.now() });
-    this.goOn();
+    this.#frames.push({ bytes, arrivedMs: performance.now() });
+    this.resume();
   }
 
   /** Reports that `answers` replies were sent. @throws {ProtocolError} if a queued frame is malformed. */
   sent(answers: number): void {
     this.#window.ended(answers);
-    if (this.#isFull) this.goOn();
+    if (this.#isFull) this.resume();
     else this.#window.noMore();
   }
 
   /** Discards the queued requests. */
   close(): void {
     this.#frames = [];
-    this.#begun = null;
+    this.#openFrame = null;
     this.#window.close(this.#options.owner);
   }
 
   /** Starts as many requests as the window allows. @throws {ProtocolError} if a queued frame is malformed. */
-  goOn(): void {
+  resume(): void {
     while (this.#window.hasRoom) {
-      if (this.#begun !== null) {
-        this.#beginNext(this.#begun);
+      if (this.#openFrame !== null) {
+        this.#beginNext(this.#openFrame);
         continue;
       }
       const [frame] = this.#frames;
@@ -96,49 +96,49 @@ export class Inbox {
         if (!this.#window.hasRoom) break;
       }
       this.#frames.shift();
-      this.#decode(frame.bytes, frame.cameMs);
+      this.#decode(frame.bytes, frame.arrivedMs);
     }
-    const isFull = this.#begun !== null || this.#frames.length > 0;
+    const isFull = this.#openFrame !== null || this.#frames.length > 0;
     if (isFull) this.#window.more(this.#options.owner);
-    this.#tell(isFull);
+    this.#setFull(isFull);
   }
 
-  #decode(bytes: Buffer, cameMs: number): void {
+  #decode(bytes: Buffer, arrivedMs: number): void {
     const { requests, refused, session } = decodeClientFrame(bytes, this.#options.limits);
     if (requests.length + refused.length === 0) throw new ProtocolError("a frame without requests");
-    this.#window.frameCame(bytes.length);
+    this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
     // The writes of a frame are answered together, so a frame with only writes is never pinned by one of them.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
-    this.#begun = { requests, refused, session, cameMs, bytesEach, pinsFrame, next: 0 };
+    this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };
   }
 
-  #beginNext(begun: Begun): void {
-    const { bytesEach, cameMs, refused, requests } = begun;
-    const number = begun.next;
-    begun.next += 1;
-    if (begun.next === requests.length + refused.length) this.#begun = null;
+  #beginNext(frame: OpenFrame): void {
+    const { bytesEach, arrivedMs, refused, requests } = frame;
+    const number = frame.next;
+    frame.next += 1;
+    if (frame.next === requests.length + refused.length) this.#openFrame = null;
     const request = requests[number];
     if (request === undefined) {
-      this.#window.began(bytesEach, cameMs, REFUSED_WEIGHT);
+      this.#window.began(bytesEach, arrivedMs, REFUSED_WEIGHT);
       const refusal = refused[number - requests.length] as RefusedRequest;
       this.#options.refuse(refusal.requestId, refusal);
     } else {
-      this.#window.began(bytesEach, cameMs, 1);
-      this.#serve(request, begun);
+      this.#window.began(bytesEach, arrivedMs, 1);
+      this.#serve(request, frame);
     }
   }
 
-  #serve(request: ClientRequest, { cameMs, pinsFrame, session }: Begun): void {
+  #serve(request: ClientRequest, { arrivedMs, pinsFrame, session }: OpenFrame): void {
     const { deadlineMs, requestId } = request;
-    const waitedMs = performance.now() - cameMs;
+    const waitedMs = performance.now() - arrivedMs;
     if (deadlineMs > 0 && waitedMs > deadlineMs) this.#options.refuse(requestId, TOO_LATE);
     else this.#options.serve(withTimeLeft(request, waitedMs), session, pinsFrame);
   }
 
-  #tell(isFull: boolean): void {
+  #setFull(isFull: boolean): void {
     if (isFull === this.#isFull) return;
     this.#isFull = isFull;
     this.#options.onFull(isFull);

@@ -22,7 +22,7 @@ export class KeepAlive {
   /** The number of pings and unsolicited pongs since the last liveness check. */
   #pings = 0;
   /** The number of pings sent by this node that are still unanswered. */
-  #asked = 0;
+  #unansweredPings = 0;
   /** The payload of the client's latest unanswered ping. */
   #ping: Buffer | null = null;
 
@@ -44,16 +44,16 @@ export class KeepAlive {
 
   /** Returns false if the client has sent too many unsolicited pongs. */
   heardPong(data: Buffer): boolean {
-    if (this.#asked === 0) return this.#heardUnasked(data);
-    this.#asked -= 1;
-    this.#heardWhole(data);
+    if (this.#unansweredPings === 0) return this.#heardUnsolicited(data);
+    this.#unansweredPings -= 1;
+    this.#heardControlFrame(data);
     return true;
   }
 
   /** Returns false if the client has sent too many pings. Otherwise the caller must call `answerPing` later. */
   heardPing(data: Buffer): boolean {
     this.#ping = data;
-    return this.#heardUnasked(data);
+    return this.#heardUnsolicited(data);
   }
 
   /** Answers only the latest ping, if there is one. */
@@ -90,20 +90,20 @@ export class KeepAlive {
     // On a slow link a ping would queue behind earlier data, so progress in sending counts as a sign of life.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;
     else {
-      this.#asked += 1;
+      this.#unansweredPings += 1;
       this.#webSocket.ping();
     }
     return null;
   }
 
-  #heardUnasked(data: Buffer): boolean {
-    this.#heardWhole(data);
+  #heardUnsolicited(data: Buffer): boolean {
+    this.#heardControlFrame(data);
     this.#pings += 1;
     return this.#pings <= PINGS_MAX;
   }
 
   /** Records a ping or pong, and excludes its bytes from `partialBytes`. */
-  #heardWhole(data: Buffer): void {
+  #heardControlFrame(data: Buffer): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage += CONTROL_HEAD_BYTES + data.length;
   }

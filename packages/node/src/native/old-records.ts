@@ -28,16 +28,16 @@ export class OldRecords {
       applied: (requestId, result) => {
         const ops =
           command.kind === "txn" && result.kind === "txn" && (result.succeeded ? command.then : command.else);
-        if (result.kind !== "refused") for (const op of ops || [command]) this.#look(op, requester);
+        if (result.kind !== "refused") for (const op of ops || [command]) this.#check(op, requester);
         requester.applied(requestId, result);
       },
       refused: (requestId, refusal) => requester.refused(requestId, refusal),
     };
   }
 
-  #look(op: Command | Op, requester: Requester): void {
+  #check(op: Command | Op, requester: Requester): void {
     if (op.kind === "append") this.#warn(op, requester);
-    else if (op.kind === "txn") for (const inner of [...op.then, ...op.else]) this.#look(inner, requester);
+    else if (op.kind === "txn") for (const inner of [...op.then, ...op.else]) this.#check(inner, requester);
   }
 
   #warn({ name, timestampMs }: TxnAppend, requester: Requester): void {

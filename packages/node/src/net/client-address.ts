@@ -30,9 +30,9 @@ import type { LiveCertificates } from "./tls/live-certificates.js";
 const GOODBYE_MS = 1_000;
 /** A stopping node waits this long for the calls that it has accepted. */
 const DRAIN_MS = 2_000;
-const DRAIN_LOOK_MS = 2;
+const DRAIN_POLL_MS = 2;
 /** All connections are checked at this interval. */
-const LOOK_MS = 250;
+const CHECK_MS = 250;
 
 /** The native protocol's handler, which receives all WebSocket upgrades on the client address. */
 export interface UpgradeHandler {
@@ -77,7 +77,7 @@ export class ClientAddress implements Entrance {
   readonly #offeredBoth = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
   #http: Server | null = null;
-  #looker: Timer | null = null;
+  #checkTimer: Timer | null = null;
   #isStopping = false;
 
   constructor(options: ClientAddressOptions) {
@@ -136,13 +136,13 @@ export class ClientAddress implements Entrance {
     this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
     this.gate.guard(this.#http, this);
     const bound = await listen(this.#http, this.#options.listen);
-    this.#looker = setInterval(() => {
+    this.#checkTimer = setInterval(() => {
       const nowMs = performance.now();
       certificates?.look(nowMs);
-      this.#monitor.look(nowMs, LOOK_MS);
+      this.#monitor.look(nowMs, CHECK_MS);
       this.gate.look(nowMs);
       onLook(nowMs);
-    }, LOOK_MS);
+    }, CHECK_MS);
     return bound;
   }
 
@@ -190,7 +190,7 @@ export class ClientAddress implements Entrance {
   }
 
   worked(connection: ProtocolConnection, bytes: number): void {
-    this.throttle.came(connection, bytes);
+    this.throttle.received(connection, bytes);
   }
 
   cut({ remote }: ProtocolConnection, kind: string, why: string): void {
@@ -212,7 +212,7 @@ export class ClientAddress implements Entrance {
     this.#isStopping = true;
     this.handler.goAway();
     const endMs = performance.now() + DRAIN_MS;
-    while (this.handler.isAnswering && mayAnswer() && performance.now() < endMs) await delay(DRAIN_LOOK_MS);
+    while (this.handler.isAnswering && mayAnswer() && performance.now() < endMs) await delay(DRAIN_POLL_MS);
   }
 
   /** Closes the port. A client whose connection is refused knows that its request had no effect. */
@@ -222,7 +222,7 @@ export class ClientAddress implements Entrance {
 
   /** Sends the pending replies, closes all connections gracefully, and waits briefly for clients to disconnect. */
   async close(): Promise<void> {
-    if (this.#looker !== null) clearInterval(this.#looker);
+    if (this.#checkTimer !== null) clearInterval(this.#checkTimer);
     this.stopListening();
     const nativeGone = this.#native?.goAway("the node stops");
     this.handler.goAway();
@@ -239,7 +239,7 @@ export class ClientAddress implements Entrance {
 
   /** Destroys all connections immediately. */
   terminate(): void {
-    if (this.#looker !== null) clearInterval(this.#looker);
+    if (this.#checkTimer !== null) clearInterval(this.#checkTimer);
     this.stopListening();
     this.#native?.terminate();
     for (const socket of this.#sockets) socket.destroy();

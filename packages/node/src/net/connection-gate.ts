@@ -9,7 +9,7 @@ import type { CombinedHandler, ProtocolHost } from "./protocol-handler.js";
 import { divertHttp2 } from "./preface.js";
 import { hasBody, refuseUpgrade } from "./refuse-upgrade.js";
 import type { RepeatedLines } from "../log-lines/repeated-lines.js";
-import { certificateFault, handshakeFailure, isOver, isTlsHandshake } from "./tls/who-connects.js";
+import { certificateFault, handshakeFailure, wraps, isTlsHandshake } from "./tls/who-connects.js";
 
 export interface ConnectionGateOptions {
   /** Whether this address accepts clients or cluster members. */
@@ -39,7 +39,7 @@ export interface Entrance extends ProtocolHost {
 }
 
 /** A connection with HTTP requests in progress. `sinceMs` is when its responses last made progress. */
-interface Asking {
+interface HttpActivity {
   requests: number;
   readonly progress: LinkProgress;
   sinceMs: number;
@@ -57,7 +57,7 @@ const TOO_MANY_CONNECTIONS =
   "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n";
 
 /** An empty SETTINGS frame and a GOAWAY with last stream 0, which lets the client retry everything (RFC 9113, 6.8). */
-const NOTHING_TAKEN = Buffer.from("0000000400000000000000080700000000000000000000000000", "hex");
+const GOAWAY_RETRY_ALL = Buffer.from("0000000400000000000000080700000000000000000000000000", "hex");
 
 /** The limit on pipelined requests per connection. Most clients do not pipeline at all. */
 const PIPELINED_MAX = 16;
@@ -75,7 +75,7 @@ export class ConnectionGate {
   readonly #waiting = new Set<Duplex>();
   /** Sockets that cannot take an HTTP/1.1 response, because they are still in the TLS handshake or were upgraded. */
   readonly #withoutHttp = new WeakSet<Duplex>();
-  readonly #asking = new Map<Socket, Asking>();
+  readonly #active = new Map<Socket, HttpActivity>();
   /** The number of unanswered requests on each connection, including requests that are being rejected. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
@@ -96,7 +96,7 @@ export class ConnectionGate {
       divertHttp2(server, {
         withinMs: handshakeMs,
         onHttp2: (socket, head) => this.#http2(entrance, socket, head),
-        onLate: (socket) => this.#noHttp(Object.assign(new Error("late"), { code: TIMED_OUT }), socket),
+        onLate: (socket) => this.#clientError(Object.assign(new Error("late"), { code: TIMED_OUT }), socket),
       });
     }
     server.headersTimeout = handshakeMs;
@@ -107,7 +107,9 @@ export class ConnectionGate {
       this.#entered(socket);
     });
     server.on("secureConnection", (socket: Socket) => this.#secured(socket));
-    server.on("clientError", (error: NodeJS.ErrnoException, socket: Duplex) => this.#noHttp(error, socket));
+    server.on("clientError", (error: NodeJS.ErrnoException, socket: Duplex) =>
+      this.#clientError(error, socket),
+    );
     server.on("request", (request, response) => this.#request(request, response));
     server.on("upgrade", (request, socket, head) => this.#upgrade(request, socket as Socket, head));
   }
@@ -123,7 +125,7 @@ export class ConnectionGate {
 
   #request(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
-    if (!this.#isInTurn(socket, response)) return;
+    if (!this.#admitPipelined(socket, response)) return;
     const refusal = this.#certificateRefusal(socket);
     if (refusal !== null) {
       response.writeHead(403, refusal, { "content-type": "text/plain", connection: "close" });
@@ -151,10 +153,10 @@ export class ConnectionGate {
     }
     this.#requests += 1;
     this.#waiting.delete(socket);
-    const asking = this.#asking.get(socket);
-    if (asking === undefined) {
-      this.#asking.set(socket, { requests: 1, progress: new LinkProgress(), sinceMs: performance.now() });
-    } else asking.requests += 1;
+    const activity = this.#active.get(socket);
+    if (activity === undefined) {
+      this.#active.set(socket, { requests: 1, progress: new LinkProgress(), sinceMs: performance.now() });
+    } else activity.requests += 1;
     response.once("close", () => this.#answered(socket));
     if (isHealth) onRequest(request, response);
     else this.#httpThrottle.add(response, () => onRequest(request, response));
@@ -181,7 +183,7 @@ export class ConnectionGate {
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
       // The client limit was reached during the handshake. When the client retries, it will be given HTTP/1.1.
-      if (entrance.mayWantPages(socket)) refuseUpgrade(socket, NOTHING_TAKEN);
+      if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
       // A failed connection makes a gRPC client try another node, whereas error responses would keep it here.
       else socket.destroy();
       return;
@@ -193,7 +195,7 @@ export class ConnectionGate {
    * Enforces the pipelining limit, and returns false if it closed the connection. Node.js emits all requests from one
    * read, sometimes two thousand, before it runs anything else (C5).
    */
-  #isInTurn(socket: Socket, response: ServerResponse): boolean {
+  #admitPipelined(socket: Socket, response: ServerResponse): boolean {
     const open = this.#pipelined.get(socket) ?? 0;
     if (open === PIPELINED_MAX) {
       const { lines, onTurnedAway } = this.#options;
@@ -222,13 +224,13 @@ export class ConnectionGate {
       refuseUpgrade(socket, "HTTP/1.1 400 Upgrade With A Body\r\nconnection: close\r\n\r\n");
       return;
     }
-    const refusal = this.#certificateRefusal(socket) ?? this.#pageRefusal(request);
+    const refusal = this.#certificateRefusal(socket) ?? this.#browserRefusal(request);
     if (refusal === null) this.#options.onUpgrade(request, socket, head);
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);
   }
 
   /** Rejects browsers, or any web page could connect with the user's network access and certificate. */
-  #pageRefusal({ headers, socket }: IncomingMessage): string | null {
+  #browserRefusal({ headers, socket }: IncomingMessage): string | null {
     if (headers.origin === undefined) return null;
     const { lines, onTurnedAway } = this.#options;
     const why = "web pages are not served";
@@ -255,9 +257,9 @@ export class ConnectionGate {
   /** Closes the connections that are not reading their responses. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
-    for (const [socket, asking] of this.#asking) {
-      if (asking.progress.hasMoved(socket) || socket.writableLength === 0) asking.sinceMs = nowMs;
-      else if (nowMs - asking.sinceMs >= unreadMs) {
+    for (const [socket, activity] of this.#active) {
+      if (activity.progress.hasMoved(socket) || socket.writableLength === 0) activity.sinceMs = nowMs;
+      else if (nowMs - activity.sinceMs >= unreadMs) {
         const why = "a response is not read";
         lines.warn(why, { remote: remoteOf(socket) }, `cut a connection: ${why}`);
         socket.destroy();
@@ -266,12 +268,12 @@ export class ConnectionGate {
   }
 
   #answered(socket: Socket): void {
-    const asking = this.#asking.get(socket);
-    if (asking === undefined) return;
+    const activity = this.#active.get(socket);
+    if (activity === undefined) return;
     this.#requests -= 1;
-    asking.requests -= 1;
-    if (asking.requests > 0) return;
-    this.#asking.delete(socket);
+    activity.requests -= 1;
+    if (activity.requests > 0) return;
+    this.#active.delete(socket);
     // An HTTP/2 connection still counts as a client between page requests.
     if (!socket.destroyed && !this.#withoutHttp.has(socket)) this.#waiting.add(socket);
   }
@@ -279,14 +281,14 @@ export class ConnectionGate {
   #left(socket: Socket): void {
     this.#waiting.delete(socket);
     // When a socket with pipelined requests closes, Node.js notifies only the first response.
-    this.#requests -= this.#asking.get(socket)?.requests ?? 0;
-    this.#asking.delete(socket);
+    this.#requests -= this.#active.get(socket)?.requests ?? 0;
+    this.#active.delete(socket);
   }
 
   /** Replaces the raw socket with its TLS socket in `#waiting`. */
   #secured(socket: Socket): void {
     for (const below of this.#waiting) {
-      if (!isOver(below as Socket, socket)) continue;
+      if (!wraps(below as Socket, socket)) continue;
       this.#waiting.delete(below);
       break;
     }
@@ -318,7 +320,7 @@ export class ConnectionGate {
     oldest.destroy();
   }
 
-  #noHttp(error: NodeJS.ErrnoException, socket: Duplex): void {
+  #clientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
     const isInCall = this.#calls.get(socket)?.complete === false;
     // A call's body may be an endless stream. The protocol has its own timeout for incomplete messages.

@@ -31,7 +31,7 @@ const PARTIAL = "incomplete frames use too much memory, and this client has the 
 export class ConnectionMonitor {
   readonly #options: ConnectionMonitorOptions;
   readonly #connections: ReadonlySet<MonitoredConnection>;
-  #lookedAtMs = performance.now();
+  #checkedAtMs = performance.now();
   #sizedAtMs = performance.now();
   /** An upper bound: the total at the last check plus the bytes sent since. */
   #unreadBytes = 0;
@@ -61,8 +61,8 @@ export class ConnectionMonitor {
   look(nowMs: number, everyMs: number): void {
     const { silenceMs } = this.#options;
     // If this process was stalled, it has not read its sockets, so the silence does not count against the clients.
-    const wasAsleep = nowMs - this.#lookedAtMs > 2 * everyMs + silenceMs / 4;
-    this.#lookedAtMs = nowMs;
+    const wasAsleep = nowMs - this.#checkedAtMs > 2 * everyMs + silenceMs / 4;
+    this.#checkedAtMs = nowMs;
     for (const connection of this.#connections) connection.look(nowMs, wasAsleep, silenceMs);
     this.#size(nowMs);
   }

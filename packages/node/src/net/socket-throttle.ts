@@ -26,7 +26,7 @@ export class SocketThrottle {
   #held: ThrottledSocket[] = [];
   #isScheduled = false;
 
-  came(socket: ThrottledSocket, bytes: number): void {
+  received(socket: ThrottledSocket, bytes: number): void {
     this.#bytes += bytes;
     if (socket.turn !== this.#turn) {
       socket.turn = this.#turn;

@@ -13,7 +13,7 @@ import { WriteCall } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";
 import { AUTH_KNOBS } from "../settings/auth-knobs.js";
-import { faultOfPassword } from "../auth/changes.js";
+import { validatePassword } from "../auth/changes.js";
 import { hashWith, newSecret, newSetting } from "../auth/passwords/scrypt.js";
 
 const FILE = "root-reset.json";
@@ -32,7 +32,7 @@ export async function prepareRootReset(
   cost: number = AUTH_KNOBS.passwordCost.default,
 ): Promise<void> {
   demandOwner(dataDir);
-  const fault = faultOfPassword(password);
+  const fault = validatePassword(password);
   if (fault !== null) throw new RangeError(fault.message);
   const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
   try {

@@ -13,7 +13,7 @@ import { NoLeaderError, NodeFailedError } from "./errors.js";
 import { freePorts } from "./free-ports.js";
 
 const DEFAULTS = { logLevel: "silent", walSegmentBytes: "1MiB" } as const;
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 export interface LeaderWait {
   /** 30 seconds by default. */
@@ -154,7 +154,7 @@ export class TestNodes {
       const [failure] = this.failures.values();
       if (failure !== undefined && this.running.size - this.failures.size < knownBy) throw failure;
       if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, all);
-      await delay(LOOK_MS);
+      await delay(POLL_MS);
     }
   }
 

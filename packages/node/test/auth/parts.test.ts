@@ -5,7 +5,7 @@ import { until } from "@raftkv/kit";
 import { Op, expiryListReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
-import { objectionTo } from "../../dist/auth/changes.js";
+import { checkSettings } from "../../dist/auth/changes.js";
 import type { ChangeContext } from "../../dist/auth/changes.js";
 import { ANONYMOUS } from "../../dist/auth/login.js";
 import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
@@ -132,7 +132,7 @@ describe("audit lines (A6)", () => {
 describe("turning authentication on", () => {
   const codeWith = (host: string, peer: string, more: object, force = false): string | undefined => {
     const options = { listenPeer: { host, port: 1 }, peerCertificates: null, maxAuthItems: 9, ...more };
-    return objectionTo({ kind: "enable", force }, {
+    return checkSettings({ kind: "enable", force }, {
       options,
       users: { enabled: false },
       peers: ["127.0.0.1:1", peer],

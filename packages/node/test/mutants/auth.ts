@@ -17,7 +17,7 @@ export const AUTH: readonly Mutant[] = [
     ['needs ?? "root"', 'needs ?? "anybody"'],
   ),
   mutantsIn("auth/authorize.ts", "auth/operations")("A2", "a range is not judged", [
-    "  if (request.op === Op.range) return worded(rights.toRead(request.range));\n",
+    "  if (request.op === Op.range) return toDenial(rights.toRead(request.range));\n",
     "",
   ]),
   mutantsIn("service/watch/watches.ts", "auth/parts")(
@@ -67,7 +67,7 @@ export const AUTH: readonly Mutant[] = [
     "if (!this.#hasHashed) this",
   ]),
   mutantsIn("auth/passwords/passwords.ts", "auth/guessers")("A7", "a wrong password is forgotten", [
-    "this.#mistaken.has(connection) || ",
+    "this.#hadWrongPassword.has(connection) || ",
     "",
   ]),
   mutantsIn("auth/authority.ts", "auth/before-a-login")("A3", "reports of damage name keys to anybody", [

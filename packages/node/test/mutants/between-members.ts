@@ -40,7 +40,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     'if (state === "ended") return null;',
   ]),
   watchSet("F6", "a set of lent watches is called synced in the middle of a batch", [
-    "if (watches.isTelling) return null;",
+    "if (watches.isDelivering) return null;",
     "",
   ]),
   floors("R27", "a floor counts entries that are not committed", [

@@ -34,7 +34,7 @@ describe("what a request of the node's own protocol makes it keep (C7)", () => {
         serve: (_request, _session, pinsFrame) => pins.push(pinsFrame),
         refuse: () => undefined,
         onFull: () => undefined,
-        owner: { goOn: () => undefined },
+        owner: { resume: () => undefined },
       });
       inbox.add(frame);
       inbox.close();

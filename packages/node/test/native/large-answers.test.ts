@@ -33,7 +33,7 @@ describe("reads with large answers (C5, C7)", () => {
       concurrency: 16,
       waitingMax: 10,
       turnBytesMax: 100,
-      othersAsked: () => 0,
+      otherRequests: () => 0,
       onFailed: (error) => {
         throw error as Error;
       },
@@ -60,7 +60,7 @@ describe("reads with large answers (C5, C7)", () => {
       concurrency: 1,
       waitingMax: 10,
       turnBytesMax: 100,
-      othersAsked: () => 0,
+      otherRequests: () => 0,
       onFailed: (error) => {
         throw error as Error;
       },

@@ -36,7 +36,7 @@ export interface PasswordsOptions {
   readonly hasher?: Pick<Hasher, "hash" | "close">;
 }
 
-export interface Asking extends Queued {
+export interface PasswordRequest extends Queued {
   /** Identifies the connection: all its logins pass the same object. */
   readonly connection?: object;
   readonly isWanted: () => boolean;
@@ -49,7 +49,7 @@ export interface Attempt {
   readonly legacyForm: Uint8Array | null;
 }
 
-interface Job extends Asking {
+interface Job extends PasswordRequest {
   readonly run: () => Promise<void>;
   readonly refuse: (refusal: RequestRefusal) => void;
 }
@@ -67,11 +67,11 @@ export class Passwords {
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
   /** Connections that have sent a wrong password. */
-  readonly #mistaken = new WeakSet<object>();
+  readonly #hadWrongPassword = new WeakSet<object>();
   /** Connections that currently have a login queued as non-suspect. */
   readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
-  readonly #dearest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
+  readonly #costliest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
   #isRunning = false;
   #closed = false;
   #hasHashed = false;
@@ -89,23 +89,23 @@ export class Passwords {
 
   /** Resolves with null if the name or password is wrong. `users` is called when the login leaves the queue. */
   async check(
-    asking: Asking,
+    request: PasswordRequest,
     attempt: Attempt,
     users: () => Promise<UsersView>,
   ): Promise<User | null | RequestRefusal> {
-    const { connection = asking, name } = asking;
-    const isSuspect = this.#mistaken.has(connection) || this.#trusted.has(connection);
+    const { connection = request, name } = request;
+    const isSuspect = this.#hadWrongPassword.has(connection) || this.#trusted.has(connection);
     if (!isSuspect) this.#trusted.add(connection);
-    const found = await this.#inTurn({ ...asking, isSuspect }, async () =>
+    const found = await this.#enqueue({ ...request, isSuspect }, async () =>
       this.#check(name, attempt, await users()),
     );
     if (!isSuspect) this.#trusted.delete(connection);
-    if (found === null) this.#mistaken.add(connection);
+    if (found === null) this.#hadWrongPassword.add(connection);
     return found;
   }
 
-  secretOf(asking: Asking, password: Uint8Array): Promise<Secret | RequestRefusal> {
-    return this.#inTurn(asking, async () => newSecret(await this.#hash(newSetting(this.#cost), password)));
+  secretOf(request: PasswordRequest, password: Uint8Array): Promise<Secret | RequestRefusal> {
+    return this.#enqueue(request, async () => newSecret(await this.#hash(newSetting(this.#cost), password)));
   }
 
   tick(nowMs: number): void {
@@ -165,16 +165,16 @@ export class Passwords {
    * the users whose hashes have a different cost (A7).
    */
   #standIn(users: UsersView): string {
-    const known = this.#dearest.get(users);
+    const known = this.#costliest.get(users);
     if (known !== undefined && known.changes === users.changes) return known.hash;
-    let dearest = { hash: newSetting(this.#cost), work: 0 };
+    let costliest = { hash: newSetting(this.#cost), work: 0 };
     for (const { secret } of users.all()) {
       const hash = textOf(secret);
       const work = hash === "" ? 0 : workOf(hash);
-      if (work > dearest.work) dearest = { hash, work };
+      if (work > costliest.work) costliest = { hash, work };
     }
-    this.#dearest.set(users, { changes: users.changes, hash: dearest.hash });
-    return dearest.hash;
+    this.#costliest.set(users, { changes: users.changes, hash: costliest.hash });
+    return costliest.hash;
   }
 
   #hash(setting: string, password: Uint8Array): Promise<string> {
@@ -185,13 +185,13 @@ export class Passwords {
     return (isGuessing ? this.#yielding : this.#hasher).hash(setting, password);
   }
 
-  #inTurn<Result>(asking: Asking, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
+  #enqueue<Result>(request: PasswordRequest, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
     if (this.#closed) return Promise.resolve(STOPPING);
     return new Promise((resolve) => {
       const failed = (error: Error): void =>
         resolve(unavailable(`the password was not checked: ${error.message}`));
       const run = (): Promise<void> => work().then(resolve, failed);
-      this.#queue.add({ ...asking, run, refuse: resolve })?.refuse(TOO_MANY);
+      this.#queue.add({ ...request, run, refuse: resolve })?.refuse(TOO_MANY);
       if (!this.#isRunning) void this.#run();
     });
   }

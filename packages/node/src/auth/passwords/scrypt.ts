@@ -48,10 +48,10 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/** Returns a setting whose hashing time is about that of `dear` minus that of `cheap`, or null if that is near zero. */
-export function settingForDifference(dear: string, cheap: string): string | null {
-  const setting = parse(dear);
-  const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(dear)));
+/** Returns a setting whose hashing time is about that of `costly` minus that of `cheap`, or null if that is near zero. */
+export function settingForDifference(costly: string, cheap: string): string | null {
+  const setting = parse(costly);
+  const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(costly)));
   return p > 0 ? format({ ...setting, p }) : null;
 }
 

@@ -8,7 +8,7 @@ const HELD_MS = 24 * 60 * 60 * 1_000;
 /** The maximum number of revisions held per client (C7). */
 const REVISIONS_MAX = 16;
 /** The interval between checks for expired holds. */
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 
 interface Hold {
   readonly held: HeldRevision;
@@ -29,7 +29,7 @@ export class HeldRevisions<Owner extends object> {
   readonly #holds = new Map<Owner, Map<number, Hold>>();
   /** The store that all holds belong to, or null if there are none. A snapshot can replace the store (S10). */
   #store: Pick<Store, "hold"> | null = null;
-  #lookAtMs = 0;
+  #checkAtMs = 0;
 
   /** @throws the errors of `Store.rangeList`, unless the revision is already held for this client. */
   async rangeList(
@@ -51,8 +51,8 @@ export class HeldRevisions<Owner extends object> {
 
   /** Releases expired holds, or all holds if the disk needs the space (W12). Running page reads still finish. */
   tick(nowMs: number, hasSpare: boolean): void {
-    if (nowMs < this.#lookAtMs) return;
-    this.#lookAtMs = nowMs + LOOK_MS;
+    if (nowMs < this.#checkAtMs) return;
+    this.#checkAtMs = nowMs + CHECK_MS;
     if (!hasSpare) this.#releaseAll();
     for (const [owner, holds] of this.#holds)
       for (const [revision, { reading, readMs, sinceMs }] of holds)

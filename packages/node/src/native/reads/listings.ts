@@ -79,10 +79,10 @@ async function expiryPage(
   const page = keys
     .slice(0, end === -1 ? keys.length : end)
     .map(({ key, dueMs }) => ({ key, remainingMs: Math.max(0, dueMs - elapsedMs) }));
-  return expiryListReply(requestId, page, next === undefined ? null : pageName(next));
+  return expiryListReply(requestId, page, next === undefined ? null : cursorOf(next));
 }
 
-function pageName({ dueMs, key }: DueKey): Buffer {
+function cursorOf({ dueMs, key }: DueKey): Buffer {
   const name = Buffer.concat([Buffer.alloc(DUE_BYTES), key]);
   name.writeBigUInt64BE(BigInt(dueMs));
   return name;

@@ -28,32 +28,32 @@ export class LiveCertificates {
   #read: string;
   /** The files' fingerprint at the last check. */
   #seen: string;
-  #lookedAtMs = 0;
+  #checkedAtMs = 0;
   /** The warnings that have been logged and still apply. */
-  #remarks: readonly string[] = [];
+  #warnings: readonly string[] = [];
 
   private constructor(files: CertificateFiles, advertisedHost: string, checkMs: number, logger: Logger) {
     this.#files = files;
     this.#advertisedHost = advertisedHost;
     this.#checkMs = checkMs;
     this.#logger = logger;
-    this.#read = looksOf(files);
+    this.#read = fingerprintOf(files);
     this.#seen = this.#read;
     this.#certificates = readCertificates(files);
-    this.#remark();
+    this.#logWarnings();
   }
 
   /** Returns null if the client address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofClientAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
     const { advertiseClient, certCheckMs, clientCertificates: files, listenClient } = options;
-    warnOfOpenDoor("clients", files, listenClient, logger);
+    warnIfUnprotected("clients", files, listenClient, logger);
     return files === null ? null : new LiveCertificates(files, advertiseClient.host, certCheckMs, logger);
   }
 
   /** Returns null if the peer address does not use TLS. @throws {ConfigurationError} if a file is unusable. */
   static ofPeerAddress(options: NodeOptions, logger: Logger): LiveCertificates | null {
     const { advertisePeer, certCheckMs, listenPeer, peerCertificates: files } = options;
-    warnOfOpenDoor("members", files, listenPeer, logger);
+    warnIfUnprotected("members", files, listenPeer, logger);
     return files === null ? null : new LiveCertificates(files, advertisePeer.host, certCheckMs, logger);
   }
 
@@ -77,27 +77,27 @@ export class LiveCertificates {
     const { contextOptions } = this.#certificates;
     // Node.js would silently drop a connection with an untrusted certificate. ConnectionGate rejects it instead, with
     // an explanation.
-    const judging = { requestCert: this.areWanted, rejectUnauthorized: false };
-    this.#server = createServer({ ...options, ...contextOptions, ...judging });
+    const verification = { requestCert: this.areWanted, rejectUnauthorized: false };
+    this.#server = createServer({ ...options, ...contextOptions, ...verification });
     return this.#server;
   }
 
   /** Checks the files for changes, at most once per `checkMs`. Call this periodically. */
   look(nowMs: number): void {
-    if (nowMs - this.#lookedAtMs < this.#checkMs) return;
-    this.#lookedAtMs = nowMs;
-    const looks = looksOf(this.#files);
+    if (nowMs - this.#checkedAtMs < this.#checkMs) return;
+    this.#checkedAtMs = nowMs;
+    const fingerprint = fingerprintOf(this.#files);
     // A renewal writes several files, so they are reloaded only after they were unchanged for one interval.
-    const isSettled = looks === this.#seen;
-    this.#seen = looks;
-    if (isSettled && looks !== this.#read) this.#renew(looks);
-    this.#remark();
+    const isSettled = fingerprint === this.#seen;
+    this.#seen = fingerprint;
+    if (isSettled && fingerprint !== this.#read) this.#renew(fingerprint);
+    this.#logWarnings();
   }
 
-  #renew(looks: string): void {
+  #renew(fingerprint: string): void {
     const { cert, who } = this.#files;
     const { path } = cert;
-    this.#read = looks;
+    this.#read = fingerprint;
     try {
       const certificates = readCertificates(this.#files);
       this.#server?.setSecureContext(certificates.contextOptions);
@@ -112,16 +112,16 @@ export class LiveCertificates {
   }
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
-  #remark(): void {
+  #logWarnings(): void {
     const remarks = remarksOn(this.#files, this.#certificates, this.#advertisedHost);
     for (const remark of remarks)
-      if (!this.#remarks.includes(remark)) this.#logger.warn({ path: this.#files.cert.path }, remark);
-    this.#remarks = remarks;
+      if (!this.#warnings.includes(remark)) this.#logger.warn({ path: this.#files.cert.path }, remark);
+    this.#warnings = remarks;
   }
 }
 
 /** Warns at every start about an unprotected address, which a misspelled environment variable could cause silently. */
-function warnOfOpenDoor(
+function warnIfUnprotected(
   who: CertificateFiles["who"],
   files: CertificateFiles | null,
   listen: HostPort,
@@ -134,11 +134,11 @@ function warnOfOpenDoor(
 }
 
 /** Returns a fingerprint that changes when any of the files is written, replaced, removed or has its mode changed. */
-function looksOf({ ca, cert, key }: CertificateFiles): string {
-  return [cert, key, ...(ca === null ? [] : [ca])].map(({ path }) => lookOf(path)).join();
+function fingerprintOf({ ca, cert, key }: CertificateFiles): string {
+  return [cert, key, ...(ca === null ? [] : [ca])].map(({ path }) => fileFingerprint(path)).join();
 }
 
-function lookOf(path: string): string {
+function fileFingerprint(path: string): string {
   try {
     const { ctimeMs, ino, size } = statSync(path);
     return `${ino}/${size}/${ctimeMs}`;

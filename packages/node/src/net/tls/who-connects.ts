@@ -11,7 +11,7 @@ const TLS_HANDSHAKE = 0x16;
  * Returns true if the TLS socket `secure` wraps the TCP socket `below`. Node.js has no public link between the two, so
  * this compares their endpoints, which identify a connection.
  */
-export function isOver(below: Socket, secure: Socket): boolean {
+export function wraps(below: Socket, secure: Socket): boolean {
   return (
     below.remotePort === secure.remotePort &&
     below.remoteAddress === secure.remoteAddress &&

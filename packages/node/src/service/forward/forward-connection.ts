@@ -49,7 +49,7 @@ export class ForwardConnection implements ForwardingMember {
   received(bytes: Buffer): void {
     const { answeredBelow, hasLightClients, requests, session, users, writes } = decodeForwardCalls(bytes);
     const nowMs = performance.now();
-    if (hasLightClients) this.#options.throttle.otherBegan(this, nowMs);
+    if (hasLightClients) this.#options.throttle.otherClientActive(this, nowMs);
     const reader = this.#reader;
     for (reader.open(writes); reader.at < writes.length;) {
       const id = reader.varint();
@@ -111,7 +111,7 @@ export class ForwardConnection implements ForwardingMember {
   }
 
   #send(results: Buffer, replies: readonly Buffer[]): void {
-    const hasLightClients = this.#options.throttle.othersAreThere;
+    const hasLightClients = this.#options.throttle.hasOtherClients;
     this.#back.send(encodeForwardAnswers({ hasLightClients, results, replies }));
   }
 

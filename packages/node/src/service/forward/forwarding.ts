@@ -10,8 +10,8 @@ import { Forwarder } from "./forwarder.js";
 import type { ForwarderOptions } from "./forwarder.js";
 
 /** The interval and number of polls with which a stopping node waits for its forwarded calls. */
-const DRAIN_LOOK_MS = 10;
-const DRAIN_LOOKS = 100;
+const DRAIN_POLL_MS = 10;
+const DRAIN_POLLS = 100;
 
 export interface ForwardingOptions extends ForwarderOptions {
   readonly throttle: RequestThrottle;
@@ -45,7 +45,7 @@ export class Forwarding implements ForwardEnds {
 
   onAnswers(bytes: Buffer): void {
     const { hasLightClients, replies, results } = decodeForwardAnswers(bytes);
-    if (hasLightClients) this.#options.throttle.otherBegan(this, performance.now());
+    if (hasLightClients) this.#options.throttle.otherClientActive(this, performance.now());
     const reader = this.#reader;
     for (reader.open(results); reader.at < results.length;) {
       const id = reader.varint();
@@ -72,8 +72,8 @@ export class Forwarding implements ForwardEnds {
 
   /** Waits briefly for the leader's answers, so that a clean shutdown leaves few writes with an unknown outcome. */
   async drain(): Promise<void> {
-    for (let looks = 0; looks < DRAIN_LOOKS && this.forwarder.underWay > 0; looks += 1)
-      await delay(DRAIN_LOOK_MS);
+    for (let polls = 0; polls < DRAIN_POLLS && this.forwarder.underWay > 0; polls += 1)
+      await delay(DRAIN_POLL_MS);
   }
 
   /** Fails this node's pending calls, and sends the remaining answers to other members. */

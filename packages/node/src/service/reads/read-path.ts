@@ -92,7 +92,7 @@ export class ReadPath {
       concurrency: CONCURRENCY,
       waitingMax: options.waitingMax,
       turnBytesMax: TURN_BYTES,
-      othersAsked: () => this.#smallReads + (options.serving()?.group.commandsCommitted ?? 0),
+      otherRequests: () => this.#smallReads + (options.serving()?.group.commandsCommitted ?? 0),
       onFailed: options.onFailed,
     });
   }

@@ -21,7 +21,7 @@ export interface ReadSchedulerOptions {
   /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;
   /** Returns a running count of the node's other requests. While it grows, each turn is followed by a pause. */
-  readonly othersAsked: () => number;
+  readonly otherRequests: () => number;
   /** Called if a read throws. That is a bug, because a read must report its errors to its client. */
   readonly onFailed: (error: unknown) => void;
 }
@@ -37,7 +37,7 @@ export class ReadScheduler<Owner extends object> {
   #running = 0;
   #turnBytes = 0;
   #isTurnCounted = false;
-  #othersAsked = 0;
+  #otherRequests = 0;
   #othersAtMs = -Infinity;
 
   constructor(options: ReadSchedulerOptions) {
@@ -73,7 +73,7 @@ export class ReadScheduler<Owner extends object> {
       this.#turnBytes = 0;
       this.#fill();
     };
-    if (this.#othersAreThere()) pauseAfterTurn(over);
+    if (this.#hasOtherClients()) pauseAfterTurn(over);
     else setImmediate(over);
   }
 
@@ -92,11 +92,11 @@ export class ReadScheduler<Owner extends object> {
     }
   }
 
-  #othersAreThere(): boolean {
+  #hasOtherClients(): boolean {
     const nowMs = performance.now();
-    const asked = this.#options.othersAsked();
-    if (asked !== this.#othersAsked) this.#othersAtMs = nowMs;
-    this.#othersAsked = asked;
+    const asked = this.#options.otherRequests();
+    if (asked !== this.#otherRequests) this.#othersAtMs = nowMs;
+    this.#otherRequests = asked;
     return nowMs - this.#othersAtMs <= OTHERS_MS;
   }
 

@@ -11,10 +11,10 @@ const LIGHT_REQUESTS_MAX = 64;
 export class ClientShare implements Throttled {
   readonly #window: RequestWindow;
   readonly #onFull: (isFull: boolean) => void;
-  #waiting: { readonly bytes: number; readonly cameMs: number; readonly begin: () => void }[] = [];
+  #waiting: { readonly bytes: number; readonly arrivedMs: number; readonly begin: () => void }[] = [];
   #next = 0;
-  #underWay = 0;
-  #isGoingOn = false;
+  #inProgress = 0;
+  #isResuming = false;
   #isThrottled = false;
   #closed = false;
 
@@ -24,13 +24,13 @@ export class ClientShare implements Throttled {
   }
 
   get isLight(): boolean {
-    return !this.#isThrottled && this.#underWay <= LIGHT_REQUESTS_MAX;
+    return !this.#isThrottled && this.#inProgress <= LIGHT_REQUESTS_MAX;
   }
 
   /** Returns true if the request may start now; call `ended` when it finishes. Otherwise queue it with `wait`. */
-  begins(bytes: number, cameMs: number): boolean {
+  begins(bytes: number, arrivedMs: number): boolean {
     if (this.#waiting.length > 0 || !this.#hasRoomFor(bytes)) return false;
-    this.#began(bytes, cameMs);
+    this.#began(bytes, arrivedMs);
     return true;
   }
 
@@ -38,30 +38,30 @@ export class ClientShare implements Throttled {
   wait(bytes: number, begin: () => void): void {
     this.#isThrottled = true;
     this.#window.more(this);
-    if (this.#waiting.push({ bytes, cameMs: performance.now(), begin }) === 1) this.#onFull(true);
+    if (this.#waiting.push({ bytes, arrivedMs: performance.now(), begin }) === 1) this.#onFull(true);
   }
 
   ended(): void {
     if (this.#closed) return;
-    this.#underWay -= 1;
+    this.#inProgress -= 1;
     this.#window.ended(1);
-    if (this.#waiting.length > 0) this.goOn();
-    else if (this.#underWay === 0) {
+    if (this.#waiting.length > 0) this.resume();
+    else if (this.#inProgress === 0) {
       this.#isThrottled = false;
       this.#window.noMore();
     }
   }
 
-  goOn(): void {
-    if (this.#isGoingOn || this.#waiting.length === 0) return;
-    this.#isGoingOn = true;
+  resume(): void {
+    if (this.#isResuming || this.#waiting.length === 0) return;
+    this.#isResuming = true;
     for (let first = this.#waiting[this.#next]; first !== undefined; first = this.#waiting[this.#next]) {
       if (!this.#hasRoomFor(first.bytes)) break;
       this.#next += 1;
-      this.#began(first.bytes, first.cameMs);
+      this.#began(first.bytes, first.arrivedMs);
       first.begin();
     }
-    this.#isGoingOn = false;
+    this.#isResuming = false;
     if (this.#closed) return;
     // Started requests are removed from the array once they make up half of it.
     if (this.#next * 2 >= this.#waiting.length) {
@@ -87,9 +87,9 @@ export class ClientShare implements Throttled {
     return this.#window.hasRoom;
   }
 
-  #began(bytes: number, cameMs: number): void {
-    this.#underWay += 1;
-    this.#window.frameCame(bytes);
-    this.#window.began(bytes, cameMs, 1);
+  #began(bytes: number, arrivedMs: number): void {
+    this.#inProgress += 1;
+    this.#window.frameReceived(bytes);
+    this.#window.began(bytes, arrivedMs, 1);
   }
 }

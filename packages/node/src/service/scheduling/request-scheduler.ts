@@ -32,7 +32,7 @@ export class RequestScheduler {
   admits(requests: number, bytes: number): boolean {
     if (requests < REQUESTS_MIN && bytes < BYTES_MIN) return true;
     const busy = Math.max(1, this.#busy);
-    const areOthers = this.throttle.othersAreThere;
+    const areOthers = this.throttle.hasOtherClients;
     const requestsMax = (this.#limits.requests * (areOthers ? REQUESTS_BESIDE_OTHERS : 1)) / busy;
     const bytesMax = (this.#limits.bytes * (areOthers ? BYTES_BESIDE_OTHERS : 1)) / busy;
     return (
@@ -69,19 +69,19 @@ export class RequestWindow {
     return this.#isWithinShare && (!this.#isThrottled || this.#scheduler.throttle.isOpen);
   }
 
-  frameCame(bytes: number): void {
+  frameReceived(bytes: number): void {
     this.#bytes += bytes;
-    this.#look();
+    this.#updateBusy();
   }
 
-  /** `bytes` is the request's share of its frame, which arrived at `cameMs`. The throttle counts it `weight` times. */
-  began(bytes: number, cameMs: number, weight: number): void {
+  /** `bytes` is the request's share of its frame, which arrived at `arrivedMs`. The throttle counts it `weight` times. */
+  began(bytes: number, arrivedMs: number, weight: number): void {
     this.#requests += 1;
     if (this.#isThrottled) {
       this.#throttled += 1;
       this.#scheduler.throttle.began(bytes, weight);
-    } else if (!this.#isBusy) this.#scheduler.throttle.otherBegan(this, cameMs);
-    this.#look();
+    } else if (!this.#isBusy) this.#scheduler.throttle.otherClientActive(this, arrivedMs);
+    this.#updateBusy();
   }
 
   /** The caller does not say which requests finished, so each is assumed to have the average size. */
@@ -89,7 +89,7 @@ export class RequestWindow {
     const left = this.#requests - requests;
     this.#bytes = left === 0 ? 0 : Math.floor((this.#bytes * left) / this.#requests);
     this.#requests = left;
-    this.#look();
+    this.#updateBusy();
     this.#endThrottled(Math.min(requests, this.#throttled));
   }
 
@@ -112,7 +112,7 @@ export class RequestWindow {
   close(connection: Throttled): void {
     this.#requests = 0;
     this.#bytes = 0;
-    this.#look();
+    this.#updateBusy();
     this.#scheduler.throttle.leave(connection);
     this.#endThrottled(this.#throttled);
   }
@@ -127,11 +127,11 @@ export class RequestWindow {
     this.#scheduler.throttle.ended(requests);
   }
 
-  #look(): void {
+  #updateBusy(): void {
     const isBusy = this.#requests > REQUESTS_MIN || this.#bytes > BYTES_MIN;
     if (isBusy === this.#isBusy) return;
     this.#isBusy = isBusy;
-    if (isBusy) this.#scheduler.throttle.isNoOther(this);
+    if (isBusy) this.#scheduler.throttle.becameBusy(this);
     this.#busyChanged(isBusy ? 1 : -1);
   }
 }

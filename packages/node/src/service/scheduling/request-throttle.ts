@@ -12,7 +12,7 @@ const OTHERS_MS = 100;
 /** A connection that is queued at the throttle. */
 export interface Throttled {
   /** Starts as many of the connection's queued requests as allowed. */
-  goOn(): void;
+  resume(): void;
 }
 
 /**
@@ -30,35 +30,35 @@ export class RequestThrottle {
   #bytes = SLICE_BYTES;
   /** The start time of the current slice, or null before its first request. */
   #beganAtMs: number | null = null;
-  #underWay = 0;
+  #inProgress = 0;
   /** The number of unanswered requests from earlier slices. The current slice does not wait for them. */
   #leftOver = 0;
   #isPaused = false;
   #timer: Timer | null = null;
 
   /** Records that a connection that is not busy has started a request. */
-  otherBegan(other: object, cameMs: number): void {
+  otherClientActive(other: object, arrivedMs: number): void {
     this.#lastOther = other;
-    this.#othersAtMs = cameMs;
+    this.#othersAtMs = arrivedMs;
   }
 
   /** Called when a connection becomes busy, so that its own earlier requests do not count as another client's. */
-  isNoOther(connection: object): void {
+  becameBusy(connection: object): void {
     if (this.#lastOther !== connection) return;
     this.#lastOther = null;
     this.#othersAtMs = -Infinity;
   }
 
-  get othersAreThere(): boolean {
+  get hasOtherClients(): boolean {
     // This runs for every request, so the clock is read only if another client has been active.
     return this.#othersAtMs !== -Infinity && performance.now() - this.#othersAtMs <= OTHERS_MS;
   }
 
   get isOpen(): boolean {
-    return (!this.#isPaused && this.#requests > 0 && this.#bytes > 0) || !this.othersAreThere;
+    return (!this.#isPaused && this.#requests > 0 && this.#bytes > 0) || !this.hasOtherClients;
   }
 
-  /** Queues the connection. Its `goOn` is called when the throttle opens. */
+  /** Queues the connection. Its `resume` is called when the throttle opens. */
   wait(connection: Throttled): void {
     this.#waiting.add(connection);
   }
@@ -70,17 +70,17 @@ export class RequestThrottle {
   began(bytes: number, weight: number): void {
     this.#requests -= weight;
     this.#bytes -= bytes;
-    this.#underWay += 1;
+    this.#inProgress += 1;
     if (this.#beganAtMs !== null) return;
     this.#beganAtMs = performance.now();
-    this.#timer = setTimeout(() => this.#over(), SLICE_MS);
+    this.#timer = setTimeout(() => this.#endSlice(), SLICE_MS);
   }
 
   ended(requests: number): void {
-    this.#underWay -= requests;
+    this.#inProgress -= requests;
     // Requests are not tracked by slice, so at worst the current slice ends slightly early.
-    if (this.#underWay <= this.#leftOver && this.#beganAtMs !== null) this.#over();
-    this.#leftOver = Math.min(this.#leftOver, this.#underWay);
+    if (this.#inProgress <= this.#leftOver && this.#beganAtMs !== null) this.#endSlice();
+    this.#leftOver = Math.min(this.#leftOver, this.#inProgress);
   }
 
   /** Large requests get a longer pause, because they still load the disk and the store after they are answered. */
@@ -89,15 +89,15 @@ export class RequestThrottle {
     return 1 + Math.max(0, slices) + Math.max(0, slices - 1);
   }
 
-  #over(): void {
+  #endSlice(): void {
     const tookMs = performance.now() - (this.#beganAtMs ?? 0);
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     this.#beganAtMs = null;
-    this.#leftOver = this.#underWay;
+    this.#leftOver = this.#inProgress;
     // A connection that was let through while no other client was active may have started a slice during the pause.
     if (this.#isPaused) return;
-    if (!this.othersAreThere) {
+    if (!this.hasOtherClients) {
       this.#next();
       return;
     }
@@ -116,7 +116,7 @@ export class RequestThrottle {
       const [connection] = this.#waiting;
       if (connection === undefined) return;
       this.#waiting.delete(connection);
-      connection.goOn();
+      connection.resume();
     }
   }
 }

@@ -10,10 +10,10 @@ const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 /** The number of events delivered before yielding to the event loop. */
 const EVENTS_PER_TURN = 1_024;
 /** The number of changes matched between checks of the time. A transaction is read whole, and can have 100,000 (C5). */
-const CHANGES_PER_LOOK = 256;
-const LOOKING_TURN_MS = 4;
+const CHANGES_PER_CHECK = 256;
+const MATCHING_TURN_MS = 4;
 /** Limits the matches held for range watches to 32 MiB. A thousand watches could otherwise need 800 (C7). */
-const NOTED_MAX = 4 * 1024 * 1024;
+const MATCHES_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {
   /** Returns the store, or null while none is readable. */
@@ -78,12 +78,12 @@ export class CatchingUp {
   async #run(): Promise<void> {
     for (let isLast = false; ; isLast = !isLast) {
       await nextTurn();
-      const first = isLast ? this.#last() : this.#watchers.values().next().value;
+      const first = isLast ? this.#furthestBehind() : this.#watchers.values().next().value;
       const store = this.#options.store();
       if (first === undefined || store === null) return;
       const { revision: from, takesFloor: fromFloor } = first;
       const chunk = await this.#read(store, from, fromFloor);
-      if (chunk !== null) await this.#handOut(from, chunk, fromFloor);
+      if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
     }
   }
 
@@ -91,7 +91,7 @@ export class CatchingUp {
    * Returns the watcher that is furthest behind. The others join its scan as it reaches them. Served separately, they
    * might never catch up with new writes.
    */
-  #last(): Watcher | undefined {
+  #furthestBehind(): Watcher | undefined {
     let last: Watcher | undefined;
     for (const watcher of this.#watchers)
       if (last === undefined || watcher.revision < last.revision) last = watcher;
@@ -115,13 +115,13 @@ export class CatchingUp {
   }
 
   /** Delivers a chunk that starts at revision `from` to the watchers positioned within it. */
-  async #handOut(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
+  async #deliverChunk(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
     // The store can already hold revisions that have not been published yet.
-    const told = this.#options.publishedRevision();
-    const next = Math.min(chunk.nextRevision, told + 1);
+    const published = this.#options.publishedRevision();
+    const next = Math.min(chunk.nextRevision, published + 1);
     const changes = chunk.changes.filter(({ revision }) => revision < next);
     const here = new Set<Watcher>();
-    let rangesLeft = Math.max(1, Math.floor(NOTED_MAX / changes.length));
+    let rangesLeft = Math.max(1, Math.floor(MATCHES_MAX / changes.length));
     for (const watcher of this.#watchers) {
       if (watcher.revision < from || watcher.revision >= next) continue;
       if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
@@ -160,12 +160,12 @@ export class CatchingUp {
     const takes = (watcher: Watcher, change: Change): boolean => here.has(watcher) && watcher.takes(change);
     const wanted = new Map<Watcher, Change[]>();
     let beganMs = performance.now();
-    for (let at = 0; at < changes.length; at += CHANGES_PER_LOOK) {
-      if (performance.now() - beganMs >= LOOKING_TURN_MS) {
+    for (let at = 0; at < changes.length; at += CHANGES_PER_CHECK) {
+      if (performance.now() - beganMs >= MATCHING_TURN_MS) {
         await nextTurn();
         beganMs = performance.now();
       }
-      const more = this.#index.matching(changes.slice(at, at + CHANGES_PER_LOOK), takes);
+      const more = this.#index.matching(changes.slice(at, at + CHANGES_PER_CHECK), takes);
       for (const [watcher, matching] of more) {
         const before = wanted.get(watcher);
         if (before === undefined) wanted.set(watcher, matching);

@@ -32,7 +32,7 @@ export class ProgressMarks {
       looks += 1;
       this.#due.delete(watcher);
       this.#due.set(watcher, nowMs + this.#intervalMs);
-      if (!watcher.takeSpoke()) watcher.promise(seen(watcher));
+      if (!watcher.takeHasSent()) watcher.sendProgress(seen(watcher));
     }
   }
 }

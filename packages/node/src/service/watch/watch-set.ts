@@ -64,8 +64,8 @@ export class WatchSet implements WatchGroup, EventSink {
     this.#lastId += 1;
     const now = Math.max(watches.publishedRevision, answered.revision);
     const fromRevision = watch.fromRevision === 0 ? now + 1 : watch.fromRevision;
-    const wish = { ...watch, watchId: this.#lastId, fromRevision, progress: false };
-    this.#watchers.set(watchId, watches.begin(wish, this, this.#formOf(watchId, this.#lastId)));
+    const parameters = { ...watch, watchId: this.#lastId, fromRevision, progress: false };
+    this.#watchers.set(watchId, watches.begin(parameters, this, this.#formOf(watchId, this.#lastId)));
     onCount(1);
     return now;
   }
@@ -85,7 +85,7 @@ export class WatchSet implements WatchGroup, EventSink {
 
   syncedRevision(): number | null {
     const { watches } = this.#options;
-    if (watches.isTelling) return null;
+    if (watches.isDelivering) return null;
     for (const { state } of this.#watchers.values()) if (state !== "live") return null;
     return watches.publishedRevision;
   }

@@ -60,9 +60,9 @@ export class Watcher {
   #revision: number;
   #sub = 0;
   /** The latest revision that the client has received in an event or a progress mark. */
-  #promised: number;
+  #reportedRevision: number;
   /** True if events have been sent since the last progress check. */
-  #spoke = false;
+  #hasSent = false;
 
   /**
    * @param request its `fromRevision` is the first revision to deliver, and must not be 0.
@@ -82,7 +82,7 @@ export class Watcher {
     this.#wantPrevious = request.wantPrevious;
     this.#unsentBytesMax = unsentBytesMax;
     this.#revision = fromRevision;
-    this.#promised = fromRevision - 1;
+    this.#reportedRevision = fromRevision - 1;
   }
 
   get revision(): number {
@@ -143,17 +143,17 @@ export class Watcher {
   }
 
   /** Sends a progress mark for `revision`, unless the client already has that revision or is not reading. */
-  promise(revision: number): void {
-    if (revision <= this.#promised || this.isFull) return;
-    this.#promised = revision;
+  sendProgress(revision: number): void {
+    if (revision <= this.#reportedRevision || this.isFull) return;
+    this.#reportedRevision = revision;
     this.#form.progress(revision);
   }
 
   /** Returns true if events have been sent since the last call. */
-  takeSpoke(): boolean {
-    const spoke = this.#spoke;
-    this.#spoke = false;
-    return spoke;
+  takeHasSent(): boolean {
+    const hasSent = this.#hasSent;
+    this.#hasSent = false;
+    return hasSent;
   }
 
   /** Notifies the client that revisions it still needs have been compacted. */
@@ -167,8 +167,8 @@ export class Watcher {
   }
 
   #send(piece: readonly unknown[], revision: number, moreOfRevision: boolean): void {
-    this.#spoke = true;
-    this.#promised = revision;
+    this.#hasSent = true;
+    this.#reportedRevision = revision;
     this.#form.tell(piece, moreOfRevision);
   }
 }

@@ -52,7 +52,7 @@ export class Watches {
   /** The last revision delivered to all live watchers. It is below `#published` only during delivery. */
   #delivered = 0;
   /** The version of the users against which all watches were last authorized. */
-  #judged: { readonly users: UsersView; readonly changes: number } | null = null;
+  #authorized: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
@@ -62,7 +62,7 @@ export class Watches {
       publishedRevision: () => this.#published,
       onCaughtUp: (watcher) => {
         this.#goLive(watcher);
-        if (watcher.wantsProgress) watcher.promise(this.#published);
+        if (watcher.wantsProgress) watcher.sendProgress(this.#published);
       },
       onFull: (watcher) => this.#block(watcher),
       onCompacted: (watcher, { floor, message }) => {
@@ -101,7 +101,7 @@ export class Watches {
   }
 
   /** True while a batch is being delivered to the live watchers. */
-  get isTelling(): boolean {
+  get isDelivering(): boolean {
     return this.#delivered < this.#published;
   }
 
@@ -143,7 +143,7 @@ export class Watches {
     for (const [sink, watchers] of this.#blocked) {
       if (sink.unsentBytes * 2 > this.#options.unsentBytesMax) continue;
       this.#blocked.delete(sink);
-      for (const watcher of watchers) this.#place(watcher);
+      for (const watcher of watchers) this.#assignState(watcher);
     }
     this.#catchingUp.start();
     this.#progress.tick(nowMs, (watcher) => this.seenThrough(watcher));
@@ -165,7 +165,7 @@ export class Watches {
   denialOf(range: KeyRange, login: Login | undefined): RequestRefusal | null {
     const users = this.#options.users();
     if (users !== null) return authorize(range, login, users);
-    this.#judged = null;
+    this.#authorized = null;
     return null;
   }
 
@@ -175,8 +175,9 @@ export class Watches {
    */
   #endDenied(): void {
     const users = this.#options.users();
-    if (users === null || (this.#judged?.users === users && this.#judged.changes === users.changes)) return;
-    this.#judged = { users, changes: users.changes };
+    if (users === null || (this.#authorized?.users === users && this.#authorized.changes === users.changes))
+      return;
+    this.#authorized = { users, changes: users.changes };
     if (!users.enabled) return;
     for (const watchers of this.#bySink.values()) {
       for (const watcher of watchers.values()) {
@@ -204,7 +205,7 @@ export class Watches {
     sink.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
     this.#attach();
-    this.#place(watcher);
+    this.#assignState(watcher);
     this.#catchingUp.start();
     return watcher;
   }
@@ -224,7 +225,7 @@ export class Watches {
       this.#endDenied();
       if (first.revision > this.#published + 1) this.#missed(first.revision - 1);
       this.#published = last.revision;
-      this.#tellLive(changes, new ChangeEvents(store));
+      this.#deliverLive(changes, new ChangeEvents(store));
       this.#delivered = last.revision;
       this.#catchingUp.start();
     } catch (error) {
@@ -232,7 +233,7 @@ export class Watches {
     }
   };
 
-  #tellLive(changes: readonly Change[], events: ChangeEvents): void {
+  #deliverLive(changes: readonly Change[], events: ChangeEvents): void {
     let left = EVENTS_PER_BATCH;
     for (let at = 0, end = 0; at < changes.length; at = end) {
       // Slices end at a revision boundary, so that a transaction is not delivered in two pieces.
@@ -248,7 +249,7 @@ export class Watches {
         if (stopped === undefined) continue;
         this.#live.remove(watcher);
         watcher.seenBefore(stopped.revision, stopped.sub);
-        this.#place(watcher);
+        this.#assignState(watcher);
       }
     }
   }
@@ -267,7 +268,7 @@ export class Watches {
   }
 
   /** Makes the watcher live, blocked or behind, depending on its position and its client's backlog. */
-  #place(watcher: Watcher): void {
+  #assignState(watcher: Watcher): void {
     if (watcher.revision > this.#published) this.#goLive(watcher);
     else if (watcher.isFull) this.#block(watcher);
     else this.#catchingUp.add(watcher);

@@ -35,7 +35,7 @@ describe("the leader's end of the lane forward (C6, C10)", () => {
     const options = {
       admission: { admit: (proposal: LogProposal) => proposals.push(proposal) },
       serving: () => ({}),
-      throttle: Object.assign(new RequestThrottle(), { otherBegan: () => (lightClients += 1) }),
+      throttle: Object.assign(new RequestThrottle(), { otherClientActive: () => (lightClients += 1) }),
       onAnswers: () => undefined,
     } as unknown as ForwardConnectionOptions;
     member = new ForwardConnection(options, { closed: false, send: (frame) => void sent.push(frame) });

@@ -37,7 +37,7 @@ class Client {
       serve: () => (this.begun += 1),
       refuse: () => (this.begun += 1),
       onFull: (isFull) => (this.isFull = isFull),
-      owner: { goOn: () => this.inbox.goOn() },
+      owner: { resume: () => this.inbox.resume() },
     });
   }
 }
@@ -128,8 +128,8 @@ describe("the socket throttle (C5)", () => {
     };
     const greedy = Array.from({ length: 100 }, socket);
     const modest = socket();
-    for (const one of greedy) throttle.came(one, 64 * 1024);
-    throttle.came(modest, 1_024);
+    for (const one of greedy) throttle.received(one, 64 * 1024);
+    throttle.received(modest, 1_024);
     expect(held.size).to.equal(100 - 8);
     expect(held.has(modest)).to.equal(false);
     while (held.size === 100 - 8) await new Promise((resolve) => setImmediate(resolve));

@@ -20,7 +20,7 @@ class Sender {
     this.#max = max;
   }
 
-  goOn(): void {
+  resume(): void {
     while (this.#throttle.isOpen && this.begun < this.#max) {
       this.begun += 1;
       this.#throttle.began(100, 1);
@@ -34,7 +34,7 @@ describe("those who send more than their share (C5, C7)", () => {
 
   it("are not held up when nobody else is there", () => {
     const sender = new Sender(new RequestThrottle());
-    sender.goOn();
+    sender.resume();
     expect(sender.begun).to.equal(1_000);
   });
 
@@ -42,10 +42,10 @@ describe("those who send more than their share (C5, C7)", () => {
     const throttle = new RequestThrottle();
     const slow = new Sender(throttle);
     const quick = new Sender(throttle, 10_000);
-    const there = setInterval(() => throttle.otherBegan(other, performance.now()), 10);
+    const there = setInterval(() => throttle.otherClientActive(other, performance.now()), 10);
     try {
-      throttle.otherBegan(other, performance.now());
-      slow.goOn();
+      throttle.otherClientActive(other, performance.now());
+      slow.resume();
       throttle.leave(slow);
       throttle.wait(quick);
       await until("the slice is over without an answer", () => quick.begun > 0);
@@ -66,9 +66,9 @@ describe("those who send more than their share (C5, C7)", () => {
   it("come in slices beside others, all together, and each slice waits for the one before to be answered", async () => {
     const throttle = new RequestThrottle();
     const [one, two] = [new Sender(throttle), new Sender(throttle)];
-    throttle.otherBegan(other, ALWAYS);
-    one.goOn();
-    two.goOn();
+    throttle.otherClientActive(other, ALWAYS);
+    one.resume();
+    two.resume();
     expect([one.begun, two.begun]).to.deep.equal([64, 0]);
     throttle.ended(64);
     expect(two.begun, "it pauses first").to.equal(0);
@@ -81,10 +81,10 @@ describe("those who send more than their share (C5, C7)", () => {
   it("go on after a while also when their slice is never answered, and at once when the others are gone", async () => {
     const throttle = new RequestThrottle();
     const sender = new Sender(throttle);
-    throttle.otherBegan(other, performance.now());
-    sender.goOn();
+    throttle.otherClientActive(other, performance.now());
+    sender.resume();
     await until("a slice beyond the first", () => {
-      throttle.otherBegan(other, performance.now());
+      throttle.otherClientActive(other, performance.now());
       return sender.begun > 64;
     });
     await until("all of it", () => sender.begun === 1_000);
@@ -92,7 +92,7 @@ describe("those who send more than their share (C5, C7)", () => {
 
   it("are told by bytes as well: one large request is a slice", () => {
     const throttle = new RequestThrottle();
-    throttle.otherBegan(other, ALWAYS);
+    throttle.otherClientActive(other, ALWAYS);
     throttle.began(1024 * 1024, 1);
     expect(throttle.isOpen).to.equal(false);
   });
@@ -100,14 +100,14 @@ describe("those who send more than their share (C5, C7)", () => {
   it("are those who are busy and have sent on: their own first requests are no sign of others", () => {
     const scheduler = new RequestScheduler({ requests: 100, bytes: 1e9 });
     const window = scheduler.window();
-    const owner = { goOn: () => undefined };
+    const owner = { resume: () => undefined };
     for (let i = 0; i < 100; i += 1) window.began(100, performance.now(), 1);
     expect(window.hasRoom).to.equal(false);
     window.more(owner);
-    expect(scheduler.throttle.othersAreThere).to.equal(false);
+    expect(scheduler.throttle.hasOtherClients).to.equal(false);
     const modest = scheduler.window();
     modest.began(100, ALWAYS, 1);
-    expect(scheduler.throttle.othersAreThere).to.equal(true);
+    expect(scheduler.throttle.hasOtherClients).to.equal(true);
     window.ended(100);
     for (let i = 0; i < 64 && window.hasRoom; i += 1) window.began(100, performance.now(), 1);
     expect(window.hasRoom, "its slice is used up").to.equal(false);
@@ -120,7 +120,7 @@ describe("those who send more than their share (C5, C7)", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const window = scheduler.window();
     for (let i = 0; i < 1_000; i += 1) window.began(100, performance.now(), 1);
-    window.more({ goOn: () => undefined });
+    window.more({ resume: () => undefined });
     window.ended(1_000);
     window.noMore();
     scheduler.window().began(100, performance.now(), 1);
