@@ -64,7 +64,6 @@ export class Authority implements Authenticator {
     return this.users()?.enabled === true;
   }
 
-  /** Whether a leader confirmed the latest catch-up. */
   get isConfirmed(): boolean {
     return this.#caughtUp.isConfirmed;
   }

@@ -7,7 +7,6 @@ export function shownName(stored: string): string {
   return Buffer.from(stored, "latin1").toString();
 }
 
-/** Quotes a key or a name for a message. */
 export function quoted(text: Uint8Array | string): string {
   return JSON.stringify(typeof text === "string" ? text : Buffer.from(text).toString());
 }

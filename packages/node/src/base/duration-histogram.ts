@@ -8,7 +8,6 @@ const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
 /** A Prometheus histogram of durations. It counts in a plain array, because every write is observed. */
 export class DurationHistogram {
-  /** One count per bound, plus the `+Inf` bucket. */
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
 

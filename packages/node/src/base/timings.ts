@@ -1,7 +1,6 @@
 import type { Registry } from "prom-client";
 import { DurationHistogram } from "./duration-histogram.js";
 
-/** The node's latency histograms. */
 export class Timings {
   readonly write = new DurationHistogram();
   readonly read = new DurationHistogram();

@@ -10,7 +10,6 @@ const require = createRequire(import.meta.url);
 /** Converts one line of pino's JSON into the text to write. */
 export type LineFormat = (json: string) => string;
 
-/** Describes the destination of the log. */
 export interface LineReader {
   readonly isTerminal: boolean;
   readonly env: Environment;

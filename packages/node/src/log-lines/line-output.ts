@@ -35,7 +35,6 @@ export class LineOutput {
     this.waitingBytesMax = waitingBytesMax;
   }
 
-  /** The total number of dropped lines. */
   get dropped(): number {
     return this.#dropped;
   }

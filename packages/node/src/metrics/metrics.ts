@@ -45,7 +45,6 @@ export interface MetricsSource {
   readonly rangesWaiting: () => number;
   readonly tickMs: number;
   readonly historyKeepMs: number;
-  /** Maps a server id to the member's name. */
   readonly nameOf: (serverId: string) => string;
   readonly budget: () => {
     readonly inflightBytes: number;

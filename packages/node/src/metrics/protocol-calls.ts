@@ -2,7 +2,6 @@ import { Counter } from "prom-client";
 import type { Registry } from "prom-client";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 
-/** Each protocol counts its own calls. The counts are collected at scrape time. */
 export function registerProtocolCalls(registry: Registry, protocols: () => CombinedHandler): void {
   registry.registerMetric(
     new Counter({

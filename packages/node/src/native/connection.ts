@@ -48,7 +48,6 @@ const JOINED_BYTES_MAX = 8 * 1024;
 /** Every client may leave this many bytes unread, even when the node's total is over its limit. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
-/** The parts of the listener that a connection uses. */
 export interface ConnectionHost {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;

@@ -35,7 +35,6 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly admission: WriteAdmission;
   /** Returns null before the cluster has formed and after this node has failed. */
   readonly serving: () => ServingGroup | null;
-  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
   readonly timings: Timings;
 }

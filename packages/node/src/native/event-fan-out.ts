@@ -7,7 +7,6 @@ interface Delivery {
   readonly eventBytes: number;
   readonly moreOfRevision: boolean;
   readonly watchIds: number[];
-  /** The delivery's index in `#deliveries`. */
   readonly index: number;
 }
 

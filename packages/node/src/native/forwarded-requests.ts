@@ -16,7 +16,6 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
   Op.leaderTransfer,
 ]);
 
-/** Returns the function that serves the frames of native requests that members forward to the leader. */
 export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
   // The read path queues reads per requester, so each pair of member and user keeps one requester.
   const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();

@@ -36,7 +36,6 @@ export class KeepAlive {
     return Math.max(0, this.#socket.bytesRead - this.#readAtMessage);
   }
 
-  /** Records that a complete message has arrived. */
   heardMessage(): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage = this.#socket.bytesRead;

@@ -18,7 +18,6 @@ export type MemberRequest = MemberListRequest | MemberChangeRequest | LeaderTran
 export interface MemberServiceOptions {
   readonly requestTimeoutMs: number;
   readonly serving: () => ServingGroup | null;
-  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
 }
 

@@ -29,7 +29,6 @@ export class Outbox {
     return this.#replies.length === 0 && this.#events.isEmpty && this.#frames.length === 0;
   }
 
-  /** The approximate size of the buffered output. */
   get bytes(): number {
     return this.#repliesBytes + this.#events.bytes + this.#framesBytes;
   }

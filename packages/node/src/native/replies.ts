@@ -21,7 +21,6 @@ import type { WireReply } from "@raftkv/protocol";
 import { InvariantViolation } from "raft-ts";
 import { refusalOf, refusalReply } from "../service/refusals.js";
 
-/** Converts the result of an applied command into the client's reply. */
 export function resultReply(requestId: number, result: CommandResult): WireReply {
   switch (result.kind) {
     case "put":

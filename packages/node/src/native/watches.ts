@@ -32,7 +32,6 @@ export interface NativeWatchesOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Opens and cancels the native protocol's watches. */
 export class NativeWatches {
   readonly #options: NativeWatchesOptions;
   /** Each promise settles once the connection's waiting watch requests have been answered. */

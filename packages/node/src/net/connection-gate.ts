@@ -12,7 +12,6 @@ import type { RepeatedLines } from "../log-lines/repeated-lines.js";
 import { certificateFault, handshakeFailure, wraps, isTlsHandshake } from "./tls/who-connects.js";
 
 export interface ConnectionGateOptions {
-  /** Whether this address accepts clients or cluster members. */
   readonly who: "clients" | "members";
   /** The time allowed from connecting until the HTTP headers or the hello are complete. */
   readonly handshakeMs: number;

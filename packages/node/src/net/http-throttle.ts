@@ -27,7 +27,6 @@ export class HttpThrottle {
 
   #next(): void {
     this.#isPaused = false;
-    // Skip requests whose client has disconnected.
     let next = this.#waiting.shift();
     while (next?.response.destroyed === true) next = this.#waiting.shift();
     if (next !== undefined) this.#begin(next.answer);

@@ -7,7 +7,6 @@ const SMALL_BYTES = 32 * 1024;
 /** The size of one read from a socket whose client sends at full speed. */
 const CHUNK_BYTES = 64 * 1024;
 
-/** A connection whose incoming bytes are counted. */
 export interface ThrottledSocket {
   /** The last turn in which the socket delivered data, and the bytes in that turn. The throttle maintains both. */
   turn: number;

@@ -58,7 +58,6 @@ export interface NodeStatus {
   readonly healing: string | null;
   readonly fsmSyncMode: "sync" | "nosync";
   readonly uptimeSeconds: number;
-  /** The free space on the data directory's file system. */
   readonly diskFreeBytes: number;
   /** True while writes are refused because the disk is full (W12). */
   readonly diskFull: boolean;

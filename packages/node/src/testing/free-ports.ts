@@ -33,7 +33,6 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return ports;
 }
 
-/** Claims a free block, and returns its first port. */
 async function claimBlock(): Promise<number> {
   const blocks = (TO - FROM) / BLOCK;
   const first = Math.floor(Math.random() * blocks);

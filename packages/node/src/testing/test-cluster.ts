@@ -60,7 +60,6 @@ export async function startTestCluster(
   }
 }
 
-/** Starts all of `nodes`, and waits for a leader. */
 export async function startCluster(nodes: TestNodes, timeoutMs: number): Promise<TestCluster> {
   const cluster = clusterOf(nodes, timeoutMs);
   await nodes.startAll();

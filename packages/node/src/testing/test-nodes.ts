@@ -28,7 +28,6 @@ export interface LeaderWait {
  */
 export class TestNodes {
   readonly dir = mkdtempSync(join(tmpdir(), "raftkv-test-"));
-  /** The options that each node is started with. */
   readonly options: NodeOptions[] = [];
   /** The nodes that were started and not stopped or killed, including failed ones. */
   readonly running = new Map<string, RunningNode>();
@@ -125,7 +124,6 @@ export class TestNodes {
     return allOf(this.names.map((name) => this.start(name)));
   }
 
-  /** Stops the node cleanly, if it is running. */
   async stop(name: string): Promise<void> {
     await this.#take(name)?.close();
   }

@@ -66,7 +66,6 @@ export class Passwords {
    * cache is checked only when a login reaches the front of the queue. Checking earlier would bypass the rate limit.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
-  /** Connections that have sent a wrong password. */
   readonly #hadWrongPassword = new WeakSet<object>();
   /** Connections that currently have a login queued as non-suspect. */
   readonly #trusted = new WeakSet<object>();

@@ -24,7 +24,6 @@ export function refusalOf({ statusCode = 0, statusMessage = "" }: IncomingMessag
     : describeFault(fault);
 }
 
-/** Describes a TLS fault and how the operator can fix it. */
 function describeFault({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":

@@ -10,7 +10,6 @@ import type { Permitted } from "../../pace/byte-budget.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { WriteAnswer } from "../service.js";
 
-/** The client that made a call. */
 export interface Caller {
   readonly closed: boolean;
   /** Called when the write has been admitted and may be sent to the leader. */

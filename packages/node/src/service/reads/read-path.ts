@@ -71,7 +71,6 @@ export interface ReadPathOptions {
   /** The number of reads that one client may have in the queue. */
   readonly waitingMax: number;
   readonly serving: () => ServingGroup | null;
-  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
   readonly timings: Pick<Timings, "read">;
   readonly onFailed: (error: unknown) => void;

@@ -9,7 +9,6 @@ const SLICE_MS = 500;
 /** Other clients count as active for this long after their last request. */
 const OTHERS_MS = 100;
 
-/** A connection that is queued at the throttle. */
 export interface Throttled {
   /** Starts as many of the connection's queued requests as allowed. */
   resume(): void;
