@@ -7,6 +7,8 @@ import { packageFolders } from "./install.mjs";
 import { withProgress } from "./progress.mjs";
 
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
+export const BUNDLE = join("packages", "cli", "dist", "bundle");
+export const BUNDLER = join("scripts", "bundle.mjs");
 
 /** Pairs of a source folder and its output folder. */
 const OUTPUTS = [
@@ -18,6 +20,8 @@ const COMPILED = /\.(?:js|d\.ts)(?:\.map)?$/;
 const BUILD_INFO = ".tsbuildinfo";
 /** This file maps each output folder to the hash of its build info and to its inventory. */
 const RECORD = join(STATE, "build.json");
+/** This file holds a hash of the bundler's inputs, and the inventory of its output. */
+const BUNDLE_RECORD = join(STATE, "bundle.json");
 
 const projectFolders = () => [...packageFolders(), "examples"];
 const productFolders = () => packageFolders().filter((folder) => dirname(folder) === "packages");
@@ -75,22 +79,39 @@ function recordBuild() {
   writeRecord(RECORD, record);
 }
 
+/** Bundles the command, unless the bundle is intact and its inputs are unchanged. Resolves with an exit code. */
+async function bundle() {
+  const inputs = createHash("sha256").update(readFileSync(BUNDLER)).update(readFileSync("pnpm-lock.yaml"));
+  for (const folder of productFolders()) inputs.update(buildInfoHash(join(folder, "dist")) ?? "");
+  const hash = inputs.digest("hex");
+  const record = readRecord(BUNDLE_RECORD);
+  if (record?.hash === hash && firstDamaged(record.files) === null) return 0;
+  rmSync(BUNDLE_RECORD, { force: true });
+  const code = await withProgress("bundling", () => runUnderLock(process.execPath, [BUNDLER]));
+  if (code === 0) writeRecord(BUNDLE_RECORD, { hash, files: inventoryOf(BUNDLE, () => false) });
+  return code;
+}
+
 /** Returns whether the packages' output is intact. It may still be older than the sources. */
 export function isProductBuilt() {
   const record = readRecord(RECORD) ?? {};
-  return productFolders()
-    .map((folder) => join(folder, "dist"))
-    .every((out) => record[out]?.hash === buildInfoHash(out) && firstDamaged(record[out].files) === null);
+  return (
+    existsSync(BUNDLE_RECORD) &&
+    productFolders()
+      .map((folder) => join(folder, "dist"))
+      .every((out) => record[out]?.hash === buildInfoHash(out) && firstDamaged(record[out].files) === null)
+  );
 }
 
-/** Resolves with the compiler's exit code. `productOnly` leaves out tests, benchmarks and examples. */
+/** Resolves with the exit code of the compiler or the bundler. `productOnly` leaves out tests, benchmarks and examples. */
 export async function build({ productOnly = false } = {}) {
   if (buildInfoHash("packages/cli/dist") === null)
     console.error("compiling, which takes a while the first time …");
   forgetDamagedBuilds();
   for (const folder of projectFolders()) pruneOutputs(folder);
   const args = [TSC, "-b", ...(productOnly ? productFolders() : [])];
-  const code = await withProgress("compiling", () => runUnderLock(process.execPath, args));
+  const code =
+    (await withProgress("compiling", () => runUnderLock(process.execPath, args))) || (await bundle());
   if (code < 127) recordBuild();
   return code;
 }

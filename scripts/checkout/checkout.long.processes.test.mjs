@@ -96,6 +96,7 @@ describe("commands of one checkout", () => {
         [1, () => write(shell.cwd, { "node_modules/.yarn-integrity": "" })],
         [0, () => remove(shell, "packages/a/dist/index.js")],
         [0, () => truncateSync(at("packages/cli/dist/main.js"), 0)],
+        [0, () => truncateSync(at("packages/cli/dist/bundle/command.cjs"), 0)],
         [0, () => truncateSync(at("packages/a/dist/.tsbuildinfo"), 20)],
         [0, () => remove(shell, "packages/a/dist")],
         [0, () => remove(shell, ".checkout")],

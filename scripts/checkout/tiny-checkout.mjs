@@ -25,6 +25,7 @@ while [ -e hold ]; do sleep 0.02; done &
 wait
 echo "some code" > node_modules/library/lib/index.js
 ln -s "${realpathSync("node_modules/typescript")}" node_modules/typescript
+ln -s "${realpathSync("node_modules/rolldown")}" node_modules/rolldown
 ln -s ../../../a packages/cli/node_modules/@raftkv/a
 `;
 
@@ -33,10 +34,11 @@ const MAIN = `import { a } from "@raftkv/a";
 const { existsSync, writeFileSync } = (globalThis as any).process.getBuiltinModule("node:fs");
 if ((globalThis as any).process.argv[2] === "cluster") {
   console.error("starting");
-  while (existsSync("slow")) await new Promise((resolve) => setTimeout(resolve, 20));
-  writeFileSync("up", "");
-  console.error("The cluster is up.");
-  setInterval(() => undefined, 1000);
+  setInterval(() => {
+    if (existsSync("slow") || existsSync("up")) return;
+    writeFileSync("up", "");
+    console.error("The cluster is up.");
+  }, 20);
 } else console.log(a, existsSync("up") ? "up" : "down");
 `;
 
@@ -48,7 +50,7 @@ export function write(root, contents) {
 }
 
 export function writeTinyCheckout(root) {
-  for (const path of ["scripts", bin.raftkv]) cpSync(path, join(root, path), { recursive: true });
+  for (const path of ["scripts", dirname(bin.raftkv)]) cpSync(path, join(root, path), { recursive: true });
   const compilerOptions = { composite: true, module: "nodenext", rootDir: "src", outDir: "dist", types: [] };
   Object.assign(compilerOptions, {
     tsBuildInfoFile: "dist/.tsbuildinfo",
@@ -78,7 +80,7 @@ export function writeTinyCheckout(root) {
     },
     "packages/cli/tsconfig.json": { compilerOptions, references: [{ path: "../a" }] },
     "packages/cli/src/index.ts": 'import { a } from "@raftkv/a";\nexport const one = a;',
-    "packages/cli/src/main.ts": `declare const console: any, setTimeout: any, setInterval: any;\n${MAIN}`,
+    "packages/cli/src/main.ts": `declare const console: any, setInterval: any;\n${MAIN}`,
   });
   chmodSync(join(root, "tools/pnpm"), 0o755);
 }

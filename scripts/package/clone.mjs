@@ -1,7 +1,7 @@
 // Compiles a clone without pnpm, and turns it into the package `raftkv`.
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { TSC, forgetBuild, pruneOutputs } from "../build.mjs";
+import { BUNDLER, TSC, forgetBuild, pruneOutputs } from "../build.mjs";
 import { runUnderLock, withLock } from "../checkout/lock.mjs";
 import { withProgress } from "../progress.mjs";
 import { makeImportsRelative, partsIn } from "./parts.mjs";
@@ -44,7 +44,10 @@ async function compile(parts) {
     }
     // npm ignores the lockfile, and type errors from a newer library must not fail an install.
     const args = [TSC, "-b", "--noCheck", ...parts.map(({ folder }) => folder)];
-    return await withProgress("compiling", () => runUnderLock(process.execPath, args));
+    return await withProgress(
+      "compiling",
+      async () => (await runUnderLock(process.execPath, args)) || runUnderLock(process.execPath, [BUNDLER]),
+    );
   } finally {
     for (const link of links) rmSync(link);
   }

@@ -2,6 +2,7 @@
 // paths keep working. Only their imports of each other are rewritten, because an installed `raftkv` lacks pnpm's links.
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { BUNDLE } from "../build.mjs";
 import { manifestOf } from "../install.mjs";
 
 /** Matches a comment line, which is left unchanged, or the specifier of an import, export, `require` or `resolve`. */
@@ -28,12 +29,12 @@ export function partsIn(root) {
   return all.filter(({ manifest }) => names.has(manifest.name));
 }
 
-/** Returns the shipped files of a part, except its package.json. */
+/** Returns the shipped files of a part, except its package.json and the bundle. */
 export function codeFiles({ folder, manifest }) {
   return manifest.files
     .filter((name) => !name.startsWith("!"))
     .flatMap((name) => readdirSync(join(folder, name), { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && CODE_FILE.test(entry.name))
+    .filter((entry) => entry.isFile() && CODE_FILE.test(entry.name) && !entry.parentPath.endsWith(BUNDLE))
     .map((entry) => join(entry.parentPath, entry.name));
 }
 

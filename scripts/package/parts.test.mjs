@@ -98,10 +98,14 @@ describe("the root's package.json", () => {
       types: file(name, path, "types"),
       default: file(name, path, "default"),
     });
+    const server = (name) => ({
+      types: `./packages/cli/dist/server/${name}.d.ts`,
+      default: `./packages/cli/dist/server/${name}.js`,
+    });
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
-      "./node": entry("@raftkv/etcd", "./node"),
-      "./testing": entry("@raftkv/etcd", "./testing"),
+      "./node": server("node"),
+      "./testing": server("testing"),
       "./package.json": "./package.json",
     });
   });

@@ -18,12 +18,13 @@ describe("prepare", () => {
     inTemporaryFolder((root) => {
       writeTinyCheckout(root);
       mkdirSync(join(root, "node_modules"));
-      symlinkSync(resolve("node_modules/typescript"), join(root, "node_modules/typescript"));
+      for (const tool of ["node_modules/typescript", "node_modules/rolldown"])
+        symlinkSync(resolve(tool), join(root, tool));
       expect(prepare(root)).to.include({ status: 0, stdout: "" });
       const dist = join(root, "packages/cli/dist");
       expect(readFileSync(join(dist, "index.js"), "utf8")).to.contain('from "../../a/dist/index.js"');
       expect(readFileSync(join(dist, "index.d.ts"), "utf8")).to.contain("one: number");
-      expect(readdirSync(dist)).to.have.members(["index.js", "index.d.ts", "main.js", "main.d.ts"]);
+      expect(readdirSync(dist)).to.have.members(["bundle", "index.js", "index.d.ts", "main.js", "main.d.ts"]);
       expect(readdirSync(join(root, "node_modules/@raftkv"))).to.deep.equal([]);
       expect(prepare(root)).to.include({ status: 0, stderr: "" });
     }));

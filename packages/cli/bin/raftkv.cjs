@@ -3,15 +3,24 @@
 // and the log's fsync share the pool, and the default of four threads is too few for both (J).
 "use strict";
 process.env.UV_THREADPOOL_SIZE ??= "8";
-// The compile cache of Node.js 22 and later saves a tenth of the startup time.
-require("node:module").enableCompileCache?.();
 // In a source checkout, an interactive `raftkv` first waits for the build, or repairs it. Programs that run this file
 // by its path skip that step.
 const beforeCommand = `${__dirname}/../../../scripts/checkout/before-command.mjs`;
 if (process.argv[1].endsWith("/raftkv") && require("node:fs").existsSync(beforeCommand))
   require("node:child_process").spawnSync(process.execPath, [beforeCommand], { stdio: ["ignore", 2, 2] });
-import("../dist/main.js").catch((error) => {
-  // The build is missing or broken. Node.js would exit with 1, which raftkv reserves for a negative answer.
+
+/** Reports a missing or broken build. Node.js would exit with 1, which raftkv reserves for a negative answer. */
+function failToLoad(/** @type {unknown} */ error) {
   console.error(error);
   process.exitCode = 70;
-});
+}
+
+// Tests that patch modules as they load need the separate modules.
+if (process.env.RAFTKV_TEST_UNBUNDLED === "1") import("../dist/main.js").catch(failToLoad);
+else {
+  try {
+    require("./load-bundle.cjs").runBundle(process.argv[2] ?? "");
+  } catch (error) {
+    failToLoad(error);
+  }
+}

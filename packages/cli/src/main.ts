@@ -44,12 +44,15 @@ function workingDirectory(): string {
   }
 }
 
-const code = await runCommandLine(process.argv.slice(2), {
+// The bundle is CommonJS, which has no top-level await. This exit code remains if the command never finishes.
+process.exitCode = EXIT.brokenInvariant;
+void runCommandLine(process.argv.slice(2), {
   out: process.stdout,
   err: process.stderr,
   input: standardInput(),
   env: process.env,
   cwd: workingDirectory(),
   commandName,
-});
-process.exitCode = output.exit === null || output.exit === EXIT.done ? code : output.exit;
+}).then(
+  (code) => (process.exitCode = output.exit === null || output.exit === EXIT.done ? code : output.exit),
+);

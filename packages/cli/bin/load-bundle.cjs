@@ -1,0 +1,65 @@
+// Runs the files that scripts/bundle.mjs writes. Node.js's own loader is not used because it cannot cache compiled code
+// on Node.js 20, and does not check who can write its cache on later versions.
+"use strict";
+const { readFileSync, realpathSync } = require("node:fs");
+const { createRequire } = require("node:module");
+const { join } = require("node:path");
+const { pathToFileURL } = require("node:url");
+const { CodeCache } = require("./code-cache.cjs");
+
+const BUNDLE = join(__dirname, "..", "dist", "bundle");
+const requireInstalled = createRequire(join(BUNDLE, "command.cjs"));
+/** @type {Map<string, { exports: object }>} */
+const chunks = new Map();
+
+/** Implements `import.meta.url` for the module at `path`, which is relative to the bundle. */
+function moduleUrl(/** @type {string} */ path) {
+  const file = join(BUNDLE, path);
+  // pnpm links the packages, and a package finds its dependencies only from its real path.
+  return pathToFileURL(path.startsWith("../") ? realpathSync.native(file) : file).href;
+}
+
+/** Returns the exports of a chunk, and runs the chunk the first time. */
+function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
+  const file = join(BUNDLE, name);
+  let chunk = chunks.get(file);
+  if (chunk !== undefined) return chunk.exports;
+  const source = `(function (exports, require, module, __moduleUrl, __dirname) {\n${readFileSync(file, "utf8")}\n})`;
+  const run = cache.compile(source, { filename: file, lineOffset: -1 }).runInThisContext();
+  const requireAny = (/** @type {string} */ id) =>
+    id.startsWith("./") ? loadChunk(id, cache) : requireInstalled(id);
+  chunks.set(file, (chunk = { exports: {} }));
+  run(chunk.exports, requireAny, chunk, moduleUrl, BUNDLE);
+  return chunk.exports;
+}
+
+/** Makes stack traces name the unbundled modules. V8 formats a trace only when `stack` is first read. */
+function translateStackTraces() {
+  const format = Error.prepareStackTrace;
+  if (format === undefined) return;
+  Error.prepareStackTrace = (error, frames) => {
+    const trace = format(error, frames);
+    try {
+      return require("./stack-traces.cjs").translate(trace, BUNDLE);
+    } catch {
+      // A process that has run out of file descriptors still needs its trace.
+      return trace;
+    }
+  };
+}
+
+/** Runs the command line, whose first word is `command`. */
+exports.runBundle = function runBundle(/** @type {string} */ command) {
+  translateStackTraces();
+  // Each command has its own cache, which holds the functions that this command calls.
+  const cache = new CodeCache(process.env, `${BUNDLE} ${command}`);
+  if (command === "node") {
+    loadChunk("node.cjs", cache);
+    // The node is about to change V8's flags, and the next start would reject code that was saved after that.
+    cache.save();
+  } else {
+    // A command that failed has run little of its code, and its name may be a typo.
+    process.once("exit", (code) => code <= 1 && cache.save());
+    loadChunk("command.cjs", cache);
+  }
+};

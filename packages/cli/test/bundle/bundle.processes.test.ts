@@ -1,0 +1,95 @@
+import { expect } from "chai";
+import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
+import { freePorts } from "@raftkv/node/testing";
+import { startCommand } from "../support/process.js";
+
+const UNBUNDLED = { RAFTKV_TEST_UNBUNDLED: "1" };
+
+describe("the bundled command", () => {
+  let home: string;
+  beforeEach(() => void (home = temporaryDirectory({ disk: true })));
+  afterEach(() => rmSync(home, { recursive: true }));
+
+  async function run(line: string, env: Record<string, string> = {}): Promise<[number | null, string]> {
+    const command = startCommand(line.split(" "), home, { XDG_CACHE_HOME: home, ...env });
+    return [await command.ended(), command.output()];
+  }
+
+  /** Returns the environment that runs `code` before the command. */
+  function preloading(code: string): Record<string, string> {
+    writeFileSync(join(home, "preload.cjs"), code);
+    return { NODE_OPTIONS: `--require=${join(home, "preload.cjs")}` };
+  }
+
+  const cacheFiles = (): string[] =>
+    readdirSync(join(home, "raftkv")).map((name) => join(home, "raftkv", name));
+
+  for (const line of ["kv get --help", "node start --help", "kv get a b c", "node --version"]) {
+    it(`prints what the separate modules print: ${line}`, async () => {
+      const expected = await run(line, UNBUNDLED);
+      expect(expected[1]).to.not.equal("");
+      expect(await run(line)).to.deep.equal(expected);
+    });
+  }
+
+  it("names the separate modules and their lines in a stack trace", async () => {
+    const env = preloading("process.stdout.write = () => console.error(new Error().stack);");
+    const positions = ([, trace]: [unknown, string]) =>
+      trace.match(/packages\/cli\/dist\/[\w/.-]+:\d+/g)?.slice(0, 2);
+    const expected = positions(await run("--version", { ...env, ...UNBUNDLED }));
+    expect(expected?.[0]).to.contain("dist/command-line.js:");
+    expect(positions(await run("--version", env))).to.deep.equal(expected);
+  });
+
+  it("loads no part of the node and no native module for a client command", async () => {
+    const env = preloading(`
+      const vm = require("node:vm");
+      vm.Script = class extends vm.Script {
+        constructor(source, options) {
+          super(source, options);
+          if (source.includes("LogWriter")) console.log("LOADED the node");
+          if (source.includes("Sec-WebSocket-Key")) console.log("LOADED ws");
+        }
+      };
+      process.dlopen = () => console.log("LOADED native code");`);
+    const [port] = await freePorts(1);
+    const [, output] = await run(`kv get k --endpoints 127.0.0.1:${port} --timeout 50ms`, env);
+    expect(output.match(/LOADED.*/g)).to.deep.equal(["LOADED ws"]);
+  });
+
+  it("has the whole node in the entry file, so that a running node survives an upgrade of the bundle", () => {
+    const entry = readFileSync(new URL("../../dist/bundle/node.cjs", import.meta.url), "utf8");
+    expect(entry).to.contain("class LogWriter").and.contain("/etcdserverpb.KV/");
+  });
+
+  it("writes its cache once, even concurrently, and replaces damaged files", async () => {
+    const [first, ...others] = await Promise.all([1, 2, 3].map(() => run("kv --help")));
+    expect([first?.[0], ...others]).to.deep.equal([0, first, first]);
+    const inodes = (): number[] => cacheFiles().map((file) => statSync(file).ino);
+    const written = inodes();
+    expect(written).to.not.have.length(0);
+    expect(await run("kv --help")).to.deep.equal(first);
+    expect(inodes()).to.deep.equal(written);
+
+    const damaged = cacheFiles().map((file) => {
+      const bytes = readFileSync(file);
+      writeFileSync(file, bytes.fill(0xff, bytes.length >> 1));
+      return { file, bytes };
+    });
+    expect(await run("kv --help")).to.deep.equal(first);
+    for (const { file, bytes } of damaged) expect(readFileSync(file).equals(bytes), file).to.equal(false);
+  });
+
+  it("runs when the cache cannot be created or written", async () => {
+    const expected = await run("--version");
+    for (const file of cacheFiles()) {
+      rmSync(file);
+      mkdirSync(file);
+    }
+    expect(await run("--version")).to.deep.equal(expected);
+    writeFileSync(join(home, "file"), "");
+    expect(await run("--version", { XDG_CACHE_HOME: join(home, "file") })).to.deep.equal(expected);
+  });
+});

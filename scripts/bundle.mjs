@@ -1,0 +1,148 @@
+// Bundles the compiled command into a few CommonJS files, which packages/cli/bin loads (decision 0007).
+// The build runs this file in the root of the checkout.
+import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, relative, resolve, sep } from "node:path";
+import { rolldown } from "rolldown";
+import { BUNDLE } from "./build.mjs";
+
+const CLI = resolve("packages/cli/dist");
+const MAIN = join(CLI, "main.js");
+const NODE_MODULES = [join(CLI, "server/node.js"), join(CLI, "commands/node.js"), MAIN];
+/** These libraries have native code or are optional, so they are loaded from node_modules. */
+const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate"];
+/** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */
+const LAYOUT_LIBRARIES = ["cliui", "string-width"];
+const OUR_MODULE = /\/packages\/[^/]+\/dist\//;
+const LIBRARY_FOLDER = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/;
+
+/** Makes `import.meta.url` the URL of the unbundled module, so that workers and package.json are found as usual. */
+const keepModuleUrls = {
+  name: "keep-module-urls",
+  transform: {
+    filter: { code: "import.meta.url" },
+    handler(code, id) {
+      const path = JSON.stringify(shownPath(id));
+      return { code: code.replaceAll("import.meta.url", `__moduleUrl(${path})`), map: null };
+    },
+  },
+};
+
+const deferLayoutLibraries = {
+  name: "defer-layout-libraries",
+  resolveId: {
+    filter: { id: new RegExp(`^(?:${LAYOUT_LIBRARIES.join("|")})$`) },
+    async handler(name, importer) {
+      if (!importer.includes("/node_modules/yargs/")) return null;
+      return `\0deferred:${(await this.resolve(name, importer)).id}?`;
+    },
+  },
+  load: {
+    filter: { id: /^\0deferred:/ },
+    handler: (id) => `export default function deferred(...args) {
+      const library = require(${JSON.stringify(id.slice("\0deferred:".length, -1))});
+      return (library.default ?? library)(...args);
+    }`,
+  },
+};
+
+/**
+ * The entry of `raftkv node` imports the node statically. That keeps the node in one scope, where V8 can inline across
+ * modules, and in one file, so a running node loads nothing from a bundle that an upgrade has replaced.
+ */
+const nodeEntry = {
+  name: "node-entry",
+  resolveId: {
+    filter: { id: /^\0node$|^\.\/commands\// },
+    handler(id, importer) {
+      if (id === "\0node") return id;
+      // The other commands are unreachable from this entry.
+      if (importer !== join(CLI, "commands.js")) return null;
+      return id === "./commands/node.js" ? null : false;
+    },
+  },
+  load: {
+    filter: { id: /^\0node$/ },
+    handler: () =>
+      NODE_MODULES.filter((path) => existsSync(path))
+        .map((path) => `import ${JSON.stringify(path)};`)
+        .join("\n"),
+  },
+};
+
+/** Returns a module's path relative to the bundle. A library's path omits the folders of the package manager. */
+function shownPath(id) {
+  return relative(BUNDLE, id)
+    .replaceAll(sep, "/")
+    .replace(/^.*\/node_modules\//, "node_modules/");
+}
+
+async function chunksOf(name, input, roots, plugins) {
+  const build = await rolldown({
+    input: { [name]: input },
+    platform: "node",
+    external: EXTERNAL,
+    plugins: [...plugins, keepModuleUrls, deferLayoutLibraries],
+    // An unused module of ours is dropped even if a package's index.js exports it. Only the roots are kept regardless.
+    treeshake: {
+      moduleSideEffects: (id) => (!OUR_MODULE.test(id) ? undefined : roots.includes(id)),
+    },
+    onLog(level, log, print) {
+      // yargs calls `import.meta.resolve` only for configuration files, which raftkv does not give it.
+      if (log.code === "EMPTY_IMPORT_META" && log.id.includes("/node_modules/yargs/")) return;
+      // Any other warning, such as one about an unresolved import, fails the build.
+      if (!log.code?.startsWith("INEFFECTIVE_")) print(level === "warn" ? "error" : level, log);
+    },
+  });
+  const { output } = await build.generate({
+    dir: BUNDLE,
+    format: "cjs",
+    strict: true,
+    entryFileNames: "[name].cjs",
+    // The hash keeps a running command from loading a chunk of another build.
+    chunkFileNames: `${name}.[name].[hash].cjs`,
+    dynamicImportInCjs: false,
+    // Errors and log lines show the names of classes.
+    keepNames: true,
+    // V8 keeps the source in memory, with two bytes for each character unless all are ASCII.
+    comments: false,
+    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+    sourcemap: "hidden",
+    sourcemapExcludeSources: true,
+  });
+  await build.close();
+  return output.filter(({ type }) => type === "chunk");
+}
+
+/** The licenses of the bundled libraries require that their notices are shipped with the code. */
+function licenseNotices(chunks) {
+  const ids = chunks.flatMap(({ moduleIds }) => moduleIds).filter((id) => !id.startsWith("\0"));
+  const folders = new Set(ids.flatMap((id) => LIBRARY_FOLDER.exec(id)?.[0] ?? []));
+  const notices = [...folders].map((folder) => {
+    const { name, version, license } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+    const file = readdirSync(folder).find((entry) => /^licen[cs]e/i.test(entry));
+    return `${name} ${version} (${license})\n\n${file === undefined ? "" : readFileSync(join(folder, file), "utf8")}`;
+  });
+  return notices.toSorted().join("\n\n");
+}
+
+const chunks = (
+  await Promise.all([
+    chunksOf("command", MAIN, [MAIN], []),
+    chunksOf("node", "\0node", NODE_MODULES, [nodeEntry]),
+  ])
+).flat();
+const files = new Map([["LICENSES.txt", licenseNotices(chunks)]]);
+// The entries are written last, so that a command that starts meanwhile finds all of its chunks.
+for (const { code, fileName, map } of chunks.toSorted((one, other) => one.isEntry - other.isEntry)) {
+  // A chunk that holds only the bundler's helpers has no map.
+  const sources = map?.sources.map((source) => shownPath(resolve(BUNDLE, source))) ?? [];
+  const mappings = map?.mappings ?? "";
+  files.set(`${basename(fileName, ".cjs")}.map.json`, JSON.stringify({ version: 3, sources, mappings }));
+  files.set(fileName, code);
+}
+mkdirSync(BUNDLE, { recursive: true });
+for (const [name, text] of files) {
+  writeFileSync(join(BUNDLE, "new"), text);
+  renameSync(join(BUNDLE, "new"), join(BUNDLE, name));
+}
+for (const name of readdirSync(BUNDLE)) if (!files.has(name)) rmSync(join(BUNDLE, name));
