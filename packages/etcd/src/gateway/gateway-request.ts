@@ -6,9 +6,7 @@ import { GatewayCall } from "./gateway-call.js";
 import type { GatewayCarrier } from "./gateway-call.js";
 import { answerError } from "./json-errors.js";
 
-/**
- * Creates a call for a gateway request, or sends an error and returns null. `served` is undefined for unknown paths.
- */
+/** Creates a gateway call, or sends an error and returns null. `served` is undefined for unknown paths. */
 export function gatewayCallOf(
   connection: GatewayCarrier,
   request: IncomingMessage,

@@ -157,9 +157,7 @@ export abstract class ServedCall implements Call<unknown> {
     this.#requestKeptBytes = 0;
   }
 
-  /**
-   * Releases the charge after the request timeout, since a canceled request may stay in the node's queues until then.
-   */
+  /** Delays the release, because a canceled request may stay in the node's queues until the request timeout. */
   #releaseMemoryLater(): void {
     const bytes = this.#requestKeptBytes;
     if (bytes < LINGERING_BYTES_MIN) return;

@@ -63,9 +63,7 @@ export class Streams {
     if (!stream.isClosed) this.#writer.headers(stream.id, headers, false);
   }
 
-  /**
-   * On false, the caller should await `onWritable`. Unless `isBorrowed`, the bytes are not copied and must not change.
-   */
+  /** On false, wait for `onWritable`. Unless `isBorrowed`, the bytes are not copied and must not change. */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
     return stream.isClosed || this.sender.write(stream, bytes, isBorrowed);
   }

@@ -18,9 +18,7 @@ const TAG = {
   lease: 0x30,
 } as const;
 
-/**
- * Encodes entries as the `kvs` field of a `RangeResponse`, directly from their buffers and without creating objects.
- */
+/** Encodes entries as the `kvs` field of a `RangeResponse`, without creating an object for each entry. */
 export function encodeList({ length, numbers, sources }: RangeList["entries"], ids: LeaseIds): Buffer {
   const number = (at: number): number => numbers[at] as number;
   let bytesMax = length * OVERHEAD_BYTES_MAX;

@@ -158,9 +158,7 @@ async function txn(
     : answered);
 }
 
-/**
- * Reports a failure after a successful write. The usual errors imply that nothing was written and may cause a retry.
- */
+/** Reports a failure after a successful write. The usual errors imply that nothing was written and invite a retry. */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;

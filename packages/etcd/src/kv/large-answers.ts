@@ -14,9 +14,7 @@ import { clamped } from "./selection.js";
 
 const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
 
-/**
- * Returns an encoded `RangeResponse` without its header. The last piece holds the totals, and the others the entries.
- */
+/** Returns an encoded `RangeResponse` without its header, as pieces of entries followed by a piece of totals. */
 export type ReadRange = (request: RangeRequest) => Promise<Uint8Array[]>;
 
 export interface Revisions {

@@ -1,6 +1,4 @@
-/**
- * The fast paths for a single-key put and get. These are the most common calls, so each uses one object and no promise.
- */
+/** The fast paths for a single-key put and get, the most common calls. Each uses one object and no promise. */
 import type { CommandResult } from "@raftkv/fsm";
 import type { KeyValue as Entry } from "@raftkv/store";
 import type { ServiceData, Read, RequestRefusal, WriteAnswer } from "@raftkv/node";

@@ -146,9 +146,7 @@ class KeepAliveStream {
     this.#regulate();
   }
 
-  /**
-   * Fails the stream, but only after its other requests are answered, since clientv3 uses one stream for all leases.
-   */
+  /** Fails the stream once its other requests are answered, since clientv3 uses one stream for all its leases. */
   deny(): void {
     this.#unanswered -= 1;
     this.#isDenied = true;

@@ -6,9 +6,7 @@ import { STATUS } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/**
- * A lease ID below this is used directly as the store's lease number. Larger and negative IDs are mapped to handles.
- */
+/** A lease ID below this is also the store's lease number. Larger and negative IDs are mapped to handles. */
 const PLAIN_IDS = 2 ** 51;
 /** The write has succeeded, so the usual errors, which imply that nothing was written, would be misleading. */
 const ID_NOT_KNOWN = ownError(
@@ -39,9 +37,7 @@ export class LeaseIds {
   }
 }
 
-/**
- * Builds the response to a write. If it refers to a lease grant not yet applied here, catches up and builds it again.
- */
+/** Builds a write's response, and rebuilds it after catching up if it names a lease not yet applied here. */
 export async function withLeaseIds<Response>(
   caller: Caller,
   respond: (ids: LeaseIds) => Response,

@@ -14,9 +14,7 @@ import { encodedEvent, fragmentsOf } from "./event-responses.js";
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
-/**
- * Like etcd, we send one response per revision, unless a batch exceeds this many events and so the watch is lagging.
- */
+/** Like etcd, we send one response per revision, except to a lagging watch: one with more events than this at once. */
 const SPLIT_EVENTS_MAX = 64;
 /** Historical events are sent in batches of about this size. etcd's batches hold this many revisions. */
 const HISTORY_EVENTS = 1_000;
@@ -280,9 +278,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#close();
   }
 
-  /**
-   * Fails the stream if its token is no longer valid. The client reopens it with a new token and resumes its watches.
-   */
+  /** Fails the stream if its token is no longer valid. The client then resumes its watches with a new token. */
   #failForLogin(code: string): boolean {
     if (code !== "UNAUTHENTICATED" || !this.#wasAdmitted) return false;
     this.#call.fail(LOG_IN_AGAIN);

@@ -8,9 +8,7 @@ export interface FieldPosition {
   readonly end: number;
 }
 
-/**
- * Locates the field that starts at `from`. It handles only varint and delimited fields, which are all that we encode.
- */
+/** Locates the field that starts at `from`. It handles only varint and delimited fields, the kinds that we encode. */
 export function fieldAt(bytes: Uint8Array, from: number): FieldPosition {
   let at = from;
   const varint = (): number => {
