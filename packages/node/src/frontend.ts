@@ -196,6 +196,11 @@ export class Frontend {
     for (const protocol of this.#protocols) protocol.tick?.(nowMs);
   }
 
+  /** True while writes or watches wait for something that only a tick brings. */
+  get needsTicks(): boolean {
+    return this.admission.isWaiting || this.watches.behind > 0 || this.forwarding.forwarder.isResting;
+  }
+
   async close(): Promise<void> {
     await this.address.close();
     this.#metrics?.close();

@@ -1,12 +1,13 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
-import { clearInterval, performance, setImmediate, setInterval, type Timer } from "@raftkv/protocol/timers";
+import { setImmediate } from "@raftkv/protocol/timers";
 import { Authority } from "./auth/authority.js";
 import { Frontend } from "./frontend.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { Formation, whyNotFormed } from "./peer/formation.js";
+import type { Group } from "./group/group.js";
 import { HandOver } from "./group/hand-over.js";
 import { leave } from "./group/leave.js";
 import { tellOfRaisedLimit } from "./group/inflight-bytes.js";
@@ -26,7 +27,7 @@ import type { NodeParts, RunningNode } from "./running-node.js";
 import type { Serving } from "./group/serving.js";
 import { forAnybody, nodeStatus } from "./service/status.js";
 import type { NodeStatus } from "./service/status.js";
-import { TickClock } from "./pace/tick-clock.js";
+import { Ticker } from "./pace/ticker.js";
 import { withResolvers } from "./base/with-resolvers.js";
 import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 
@@ -46,7 +47,7 @@ export class Node implements RunningNode {
   readonly #metrics: ReturnType<typeof createMetrics>;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
-  #ticker: Timer | null = null;
+  #ticker: Ticker | null = null;
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
   readonly #end = withResolvers();
@@ -70,12 +71,17 @@ export class Node implements RunningNode {
       logger,
       forwarding: () => this.#frontend.forwarding,
       onFrame: (frame) => {
+        this.#ticker?.heard();
         if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);
       },
       onDataMessage: (peer, message) => {
         if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
-      onConnectionLost: (peer) => this.#serving?.group.happened({ kind: "connectionLost", peer }),
+      onConnectionLost: (peer) => {
+        // A follower that has lost its leader campaigns within a few ticks.
+        if (this.#serving?.group.leads === false) this.#ticker?.wake();
+        this.#serving?.group.happened({ kind: "connectionLost", peer });
+      },
       onUnreachable: (peer) => this.#serving?.group.happened({ kind: "unreachable", peer }),
       onRemoved: () => this.#removed(),
       status: () => this.#serving?.group.status ?? null,
@@ -266,6 +272,7 @@ export class Node implements RunningNode {
       onConfiguration: (configuration, index, isCommitted) =>
         this.#formation.configured(configuration, index, isCommitted),
       onLeaderChanged: (leader) => {
+        this.#ticker?.wake();
         this.#metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
@@ -288,15 +295,22 @@ export class Node implements RunningNode {
       return;
     }
     this.#applied();
-    const handOver = new HandOver(opened.group);
-    const clock = new TickClock(this.#options.tickMs, opened.group.pace.electionTimeoutMs, performance.now());
-    this.#ticker = setInterval(() => {
-      const nowMs = performance.now();
-      opened.group.tick(nowMs, clock.take(nowMs));
-      this.#transport.tick(nowMs);
-      handOver.tick(nowMs, this.#space.admits && !opened.group.isStalled);
-      this.#frontend.tick(nowMs, this.#space.hasSpare);
-    }, this.#options.tickMs);
+    this.#ticker = this.#startTicks(opened.group);
+  }
+
+  #startTicks(group: Group): Ticker {
+    const handOver = new HandOver(group);
+    return new Ticker({
+      ...group.pace,
+      heardTicks: Math.max(1, group.pace.napTicks - 1),
+      onTicks: (nowMs, ticks) => {
+        group.tick(nowMs, ticks);
+        this.#transport.tick(nowMs);
+        handOver.tick(nowMs, this.#space.admits && !group.isStalled);
+        this.#frontend.tick(nowMs, this.#space.hasSpare);
+        return this.#frontend.needsTicks ? 1 : group.idleTicks;
+      },
+    });
   }
 
   #applied(): void {
@@ -352,7 +366,7 @@ export class Node implements RunningNode {
     this.#frontend.admission.close();
     this.#serving?.group.halt();
     this.#frontend.forwarding.stop();
-    if (this.#ticker !== null) clearInterval(this.#ticker);
+    this.#ticker?.stop();
   }
 
   async #close(): Promise<void> {
@@ -372,7 +386,7 @@ export class Node implements RunningNode {
       this.#transport.sendWatermark();
       await this.#frontend.forwarding.drain();
     }
-    if (this.#ticker !== null) clearInterval(this.#ticker);
+    this.#ticker?.stop();
     this.#space.close();
     this.#frontend.admission.close();
     await serving?.group.stop();

@@ -13,6 +13,7 @@ import { leasesOf } from "./members/leases.js";
 import type { Members } from "./members/members.js";
 import { monotonicMicros } from "./monotonic-clock.js";
 import type { PendingReads, ReadRequest } from "./pending-reads.js";
+import { idleTicksOf } from "./raft-options.js";
 import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import type { LeaderCalendar } from "./time/leader-calendar.js";
@@ -100,6 +101,13 @@ export class Group {
   /** Whether this node's disk is stuck while the other members keep committing, so they could elect another leader. */
   get isStalled(): boolean {
     return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
+  }
+
+  /** The number of ticks that may pass before anything in the group needs one. */
+  get idleTicks(): number {
+    const { duties, reads, writes } = this.#parts;
+    const isBusy = writes.size > 0 || reads.size > 0 || duties.isLooking || this.healing?.isUnderWay === true;
+    return isBusy ? 1 : idleTicksOf(this.status, this.pace);
   }
 
   get pace(): Pace {

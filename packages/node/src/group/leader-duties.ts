@@ -166,6 +166,11 @@ export class LeaderDuties {
     return proposal;
   }
 
+  /** True while a background search runs, whose result the next tick proposes. */
+  get isLooking(): boolean {
+    return this.#upkeep?.isLooking === true;
+  }
+
   #dueUpkeep(machine: StateMachine): Command | null {
     if (machine.settings.logFormat < STREAMS_FORMAT) return null;
     if (this.#upkeep?.machine !== machine)

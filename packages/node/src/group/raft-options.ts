@@ -1,8 +1,11 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
-import type { RaftOptions } from "raft-ts";
+import type { RaftOptions, RaftStatus } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
+
+/** An idle node ticks at least this often while it has a leader, so leases and keys expire at most this late. */
+const NAP_MS_MAX = 50;
 
 /** Derives the Raft core's options from the node's settings. */
 export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch: number): RaftOptions {
@@ -25,6 +28,9 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
 
 /** A server's Raft timings, rounded to whole ticks. */
 export interface Pace {
+  readonly tickMs: number;
+  /** An idle leader runs this many ticks at a time. */
+  readonly napTicks: number;
   readonly heartbeatMs: number;
   /** The lower bound of the randomized election timeout. */
   readonly electionTimeoutMs: number;
@@ -32,7 +38,19 @@ export interface Pace {
 
 export function paceOf({ tickMs }: NodeOptions, raft: RaftOptions): Pace {
   return {
+    tickMs,
     heartbeatMs: raft.heartbeatTicks * tickMs,
     electionTimeoutMs: raft.electionTimeoutTicks * tickMs,
+    napTicks: Math.max(1, Math.min(raft.heartbeatTicks, Math.floor(NAP_MS_MAX / tickMs))),
   };
+}
+
+/** Returns how many ticks may pass before the core has anything to do, unless an event arrives. */
+export function idleTicksOf(status: RaftStatus, { heartbeatMs, napTicks, tickMs }: Pace): number {
+  const { electionElapsedTicks, electionTimeoutTicks, leader, role, transfer } = status;
+  if (role === "leader") return transfer === null ? napTicks : 1;
+  // Once heartbeats are missing, every tick counts, so that the followers' random timeouts stay apart.
+  if (leader === null || electionElapsedTicks * tickMs > 2 * heartbeatMs) return 1;
+  // Heartbeats wake a follower, so its own timer matters only when they stop.
+  return Math.min(3 * napTicks, electionTimeoutTicks - electionElapsedTicks);
 }

@@ -13,7 +13,7 @@ const NO_KEY = new Uint8Array();
 /** Finds expired keys in the background, and deletes them in small entries (F9). It lives for one leader's term. */
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
-  readonly #look = new BackgroundLook();
+  readonly look = new BackgroundLook();
   /** No expiring key sorts before this one. Scans start here, so that they do not keep skipping the same tombstones. */
   #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** The time of the next scan. A new leader scans immediately. */
@@ -30,12 +30,12 @@ export class KeyExpiry {
    * leader's elapsed time (F11), and `appliedMs` is the elapsed time of the last applied entry.
    */
   next(nowMs: number, appliedMs: number): Command | null {
-    if (this.#look.isRunning) return null;
+    if (this.look.isRunning) return null;
     if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };
     this.#nextMs = Math.min(this.#nextMs, this.#keys.takeEarliestMs());
     if (this.#nextMs === Infinity) return null;
     if (this.#nextMs <= nowMs) {
-      this.#look.start(() => this.#find(nowMs, appliedMs));
+      this.look.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
     // A new leader resumes from the last timestamp in the log. Without clock entries, an election would extend TTLs.

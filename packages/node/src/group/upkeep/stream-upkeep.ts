@@ -10,7 +10,7 @@ const LOOK_STREAMS_MAX = 32;
 export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
-  readonly #look = new BackgroundLook();
+  readonly look = new BackgroundLook();
   #roundAtMs = -Infinity;
   /** When the round finished, or null while it is in progress. */
   #roundEndMs: number | null = null;
@@ -29,7 +29,7 @@ export class StreamUpkeep {
    * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is monotonic.
    */
   next(nowMs: number): Command | null {
-    if (this.#look.isRunning) return null;
+    if (this.look.isRunning) return null;
     const command = this.#ready.shift();
     if (command?.kind === "streamUpkeep") {
       this.#sweeping.push(command.name);
@@ -48,8 +48,7 @@ export class StreamUpkeep {
       this.#sweeping = [];
       this.#names = this.#streams.needingUpkeep(this.#wallMs());
     }
-    if (this.#names.length > 0)
-      this.#look.start(() => this.#workOut(this.#names.splice(0, LOOK_STREAMS_MAX)));
+    if (this.#names.length > 0) this.look.start(() => this.#workOut(this.#names.splice(0, LOOK_STREAMS_MAX)));
     return null;
   }
 

@@ -19,6 +19,10 @@ export class Upkeep {
     this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
+  get isLooking(): boolean {
+    return this.#expiry.look.isRunning || this.#streams.look.isRunning;
+  }
+
   /**
    * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is log time.
    */

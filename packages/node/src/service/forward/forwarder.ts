@@ -116,6 +116,10 @@ export class Forwarder {
     this.#giveUpCopies((call) => call.sentTo === member);
   }
 
+  get isResting(): boolean {
+    return this.#resting.length > 0 || this.#waiting.length > 0;
+  }
+
   tick(nowMs: number): void {
     this.#endRest();
     this.answered.look(nowMs);

@@ -68,6 +68,10 @@ export class WriteAdmission {
     return this.#proposed;
   }
 
+  get isWaiting(): boolean {
+    return this.budget.waiting > 0 || this.#formatGate.isWaiting || this.#calendarGate.isWaiting;
+  }
+
   /** Proposes the write now or later, or refuses it. */
   admit(proposal: LogProposal): void {
     this.#formatGate.pass(proposal);

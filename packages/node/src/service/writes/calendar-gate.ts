@@ -38,6 +38,10 @@ export class CalendarGate {
     }
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   tick(nowMs: number): void {
     if (this.#waiting.length === 0) return;
     const isOpen = this.#isOpen();

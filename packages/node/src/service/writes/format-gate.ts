@@ -54,6 +54,10 @@ export class FormatGate {
     }
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   tick(nowMs: number): void {
     if (this.#isOpen) return;
     const serving = this.#serving();

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { TickClock } from "../../dist/pace/tick-clock.js";
+import { TickClock } from "../../dist/pace/ticker.js";
 
 function taken(clock: TickClock, times: readonly number[]): number[] {
   return times.map((nowMs) => clock.take(nowMs));
