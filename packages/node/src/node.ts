@@ -7,8 +7,6 @@ import { Frontend } from "./frontend.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { Formation, whyNotFormed } from "./peer/formation.js";
-import type { Group } from "./group/group.js";
-import { HandOver } from "./group/hand-over.js";
 import { leave } from "./group/leave.js";
 import { tellOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
@@ -27,7 +25,8 @@ import type { NodeParts, RunningNode } from "./running-node.js";
 import type { Serving } from "./group/serving.js";
 import { forAnybody, nodeStatus } from "./service/status.js";
 import type { NodeStatus } from "./service/status.js";
-import { Ticker } from "./pace/ticker.js";
+import type { Ticker } from "./pace/ticker.js";
+import { startTicks } from "./ticks.js";
 import { withResolvers } from "./base/with-resolvers.js";
 import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 
@@ -183,6 +182,11 @@ export class Node implements RunningNode {
     return nodeStatus(this.#statusSource(), hash);
   }
 
+  /** Counts applied writes and linearizable reads. */
+  get requestsServed(): number {
+    return (this.#serving?.group.commandsCommitted ?? 0) + this.#timings.read.count;
+  }
+
   get endpoint(): string {
     return formatHostPort(this.#options.advertiseClient);
   }
@@ -295,21 +299,10 @@ export class Node implements RunningNode {
       return;
     }
     this.#applied();
-    this.#ticker = this.#startTicks(opened.group);
-  }
-
-  #startTicks(group: Group): Ticker {
-    const handOver = new HandOver(group);
-    return new Ticker({
-      ...group.pace,
-      heardTicks: Math.max(1, group.pace.napTicks - 1),
-      onTicks: (nowMs, ticks) => {
-        group.tick(nowMs, ticks);
-        this.#transport.tick(nowMs);
-        handOver.tick(nowMs, this.#space.admits && !group.isStalled);
-        this.#frontend.tick(nowMs, this.#space.hasSpare);
-        return this.#frontend.needsTicks ? 1 : group.idleTicks;
-      },
+    this.#ticker = startTicks(opened.group, {
+      transport: this.#transport,
+      space: this.#space,
+      frontend: this.#frontend,
     });
   }
 

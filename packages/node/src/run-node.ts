@@ -1,4 +1,5 @@
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { tuneCompiler } from "./compiler-flags.js";
 import { tuneEngine } from "./engine-flags.js";
 import { EXIT, exitCodeOf } from "./base/errors.js";
 import { remedyFor } from "./group/healing/remedy.js";
@@ -27,6 +28,7 @@ export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}):
   const node = await Promise.race([startNode(options, parts), crash]).catch((error: unknown) => {
     throw withRemedy(error, options);
   });
+  tuneCompiler(() => node.requestsServed);
   const stop = new Promise<"signal">((resolve) => {
     for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => resolve("signal"));
   });

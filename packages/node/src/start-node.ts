@@ -13,7 +13,7 @@ import { OpeningLines } from "./log-lines/opening-lines.js";
 import { withDefaults } from "./settings/given-options.js";
 import type { GivenNodeOptions } from "./settings/given-options.js";
 import type { NodeOptions } from "./settings/options.js";
-import type { NodeParts, RunningNode } from "./running-node.js";
+import type { NodeParts } from "./running-node.js";
 import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
 import { demandWritable } from "./data-dir/writable-directory.js";
@@ -22,7 +22,7 @@ import { demandWritable } from "./data-dir/writable-directory.js";
  * Starts a node: locks its directory, recovers its log and listens. The node joins in once its cluster has formed.
  * @throws an error whose `code` `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
-export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<Node> {
   const options = withDefaults(given);
   // This check comes first, because an unmounted mount point is often unwritable too, which would hide the cause.
   demandMounted(options.dataDir);

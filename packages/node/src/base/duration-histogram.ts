@@ -11,6 +11,10 @@ export class DurationHistogram {
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
 
+  get count(): number {
+    return this.#counts.reduce((sum, inBucket) => sum + inBucket, 0);
+  }
+
   observe(durationMs: number): void {
     let at = 0;
     while (durationMs > (BOUNDS_MS[at] ?? Infinity)) at += 1;

@@ -1,6 +1,6 @@
 import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
-import { clearInterval, setInterval, type Timer } from "@raftkv/protocol/timers";
+import { Periodic } from "../pace/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 
 export type { FileSystemSpace } from "@raftkv/store";
@@ -70,7 +70,7 @@ export class DiskSpace {
   #looking = false;
   #complained = false;
   #toldOfGuess = false;
-  #timer: Timer | null = null;
+  #timer: Periodic | null = null;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;
@@ -80,7 +80,7 @@ export class DiskSpace {
   /** Resolves after the first check, and keeps checking until `close`. */
   async watch(): Promise<void> {
     await this.#look();
-    this.#timer = setInterval(() => void this.#look(), this.#options.checkIntervalMs);
+    this.#timer = new Periodic(() => void this.#look(), this.#options.checkIntervalMs);
   }
 
   get freeBytes(): number {
@@ -117,7 +117,7 @@ export class DiskSpace {
   }
 
   close(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer?.stop();
   }
 
   async #look(): Promise<void> {

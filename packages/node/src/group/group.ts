@@ -1,7 +1,8 @@
 import type { CommandResult } from "@raftkv/fsm";
 import type { DataMessage, LeaderHint, LeaderLeases, PeerFrame, PeerMessage } from "@raftkv/protocol";
-import type { LogIndex, RaftEvent, RaftStatus, Ready, ServerId, StorageWrite, Term } from "raft-ts";
+import type { LogIndex, RaftEvent, RaftStatus, ServerId, StorageWrite, Term } from "raft-ts";
 import { setImmediate } from "@raftkv/protocol/timers";
+import { carryOut } from "./carry-out.js";
 import type { GroupHost } from "./group-host.js";
 import { assembleGroup } from "./group-parts.js";
 import type { GroupParts, RecoveredGroup } from "./group-parts.js";
@@ -18,7 +19,7 @@ import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import type { LeaderCalendar } from "./time/leader-calendar.js";
 import type { LogProposal } from "./writes/log-proposal.js";
-import { STOPPING, notLeader, rejected } from "../base/refusals.js";
+import { STOPPING, notLeader } from "../base/refusals.js";
 
 /**
  * The event loop of one Raft group. All events that arrive within one turn of Node's event loop are passed to the Raft
@@ -311,7 +312,7 @@ export class Group {
     try {
       this.#stepArrivals();
       const ready = this.#parts.raft.ready();
-      if (ready !== null) this.#carryOut(ready);
+      if (ready !== null) carryOut(ready, this.#parts, this.#host.logger);
       this.members.observe();
       this.#parts.bodies.clear();
     } catch (error) {
@@ -333,44 +334,6 @@ export class Group {
     if (readId !== null || byMajorityId !== null) this.willRead();
     if (readId !== null) raft.step({ kind: "read", readId }, nowMicros);
     if (byMajorityId !== null) raft.step({ kind: "readByMajority", readId: byMajorityId }, nowMicros);
-  }
-
-  /**
-   * The order of these steps matters. Entries are handed to the log before anything reads them, and a message that
-   * promises durability waits for `#persisted` (R1).
-   */
-  #carryOut(ready: Ready<LogProposal>): void {
-    const { applier, bodies, data, duties, leadership, logWrites, members } = this.#parts;
-    const { outgoing, raft, reads, snapshotTasks, writes } = this.#parts;
-    if (ready.softState !== null) {
-      leadership.changed(ready.softState);
-      if (!raft.isLeader) {
-        data?.snapshots.notLeading();
-        duties.ended();
-      }
-    }
-    for (const appended of ready.appended) {
-      if (appended.kind === "configuration") members.appended(appended.firstIndex, appended.term);
-      if (appended.kind === "noop") duties.began(appended.firstIndex, appended.term);
-      bodies.encode(appended, duties.stampMs());
-      writes.add(appended);
-    }
-    const carryOutTasks = snapshotTasks.prepare(ready.snapshots);
-    if (ready.write !== null) logWrites.write(ready.write);
-    carryOutTasks(logWrites.lastSeq);
-    outgoing.send(ready.sendNow);
-    data?.snapshots.announced(ready.sendNow);
-    if (ready.apply !== null) applier.add(ready.apply);
-    for (const grant of ready.reads) reads.granted(grant, applier.appliedIndex);
-    for (const rejection of ready.rejected) {
-      if (rejection.kind === "read") reads.rejected(rejection.readId);
-      else rejection.proposal.refused(rejected(rejection.reason, leadership.leader));
-    }
-    for (const refusal of ready.refused) {
-      const { command, reason } = refusal;
-      if (!members.refused(refusal))
-        this.#host.logger.info({ command, reason }, `${command} was not carried out: ${reason}`);
-    }
   }
 
   #persisted(write: StorageWrite): void {

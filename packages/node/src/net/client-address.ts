@@ -1,13 +1,7 @@
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import {
-  clearInterval,
-  clearTimeout,
-  delay,
-  performance,
-  setInterval,
-  setTimeout,
-} from "@raftkv/protocol/timers";
+import { clearTimeout, delay, performance, setTimeout } from "@raftkv/protocol/timers";
+import { Periodic } from "../pace/periodic.js";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { Logger } from "../log-lines/logger.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
@@ -77,7 +71,7 @@ export class ClientAddress implements Entrance {
   readonly #offeredBoth = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
   #http: Server | null = null;
-  #checkTimer: Timer | null = null;
+  #checkTimer: Periodic | null = null;
   #isStopping = false;
 
   constructor(options: ClientAddressOptions) {
@@ -136,7 +130,7 @@ export class ClientAddress implements Entrance {
     this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
     this.gate.guard(this.#http, this);
     const bound = await listen(this.#http, this.#options.listen);
-    this.#checkTimer = setInterval(() => {
+    this.#checkTimer = new Periodic(() => {
       const nowMs = performance.now();
       certificates?.look(nowMs);
       this.#monitor.look(nowMs, CHECK_MS);
@@ -222,7 +216,7 @@ export class ClientAddress implements Entrance {
 
   /** Sends the pending replies, closes all connections gracefully, and waits briefly for clients to disconnect. */
   async close(): Promise<void> {
-    if (this.#checkTimer !== null) clearInterval(this.#checkTimer);
+    this.#checkTimer?.stop();
     this.stopListening();
     const nativeGone = this.#native?.goAway("the node stops");
     this.handler.goAway();
@@ -239,7 +233,7 @@ export class ClientAddress implements Entrance {
 
   /** Destroys all connections immediately. */
   terminate(): void {
-    if (this.#checkTimer !== null) clearInterval(this.#checkTimer);
+    this.#checkTimer?.stop();
     this.stopListening();
     this.#native?.terminate();
     for (const socket of this.#sockets) socket.destroy();

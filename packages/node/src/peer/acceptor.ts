@@ -15,14 +15,8 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import type { PackedFrame, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
-import {
-  clearInterval,
-  clearTimeout,
-  performance,
-  setInterval,
-  setTimeout,
-  type Timer,
-} from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { Periodic } from "../pace/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
 import type { PeerRefusal } from "./formation.js";
 import type { HostPort } from "../settings/host-port.js";
@@ -89,7 +83,7 @@ export class PeerAcceptor {
   /** Counts open connections per peer and lane. A new one often arrives before the old one is known to be dead. */
   readonly #open = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
-  #looker: Timer | null = null;
+  #looker: Periodic | null = null;
   #cutCount = 0;
   #refused = 0;
 
@@ -141,7 +135,7 @@ export class PeerAcceptor {
   /** Starts listening and returns the bound address. */
   async listen(): Promise<HostPort> {
     const bound = await listen(this.#http, this.#options.listen);
-    this.#looker = setInterval(() => {
+    this.#looker = new Periodic(() => {
       const nowMs = performance.now();
       this.#options.certificates?.look(nowMs);
       this.#door.look(nowMs);
@@ -150,7 +144,7 @@ export class PeerAcceptor {
   }
 
   async close(): Promise<void> {
-    if (this.#looker !== null) clearInterval(this.#looker);
+    this.#looker?.stop();
     for (const socket of this.#sockets.clients) socket.terminate();
     this.#sockets.close();
     this.#door.close();

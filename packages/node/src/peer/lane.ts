@@ -11,7 +11,8 @@ import {
   withHead,
 } from "@raftkv/protocol";
 import type { AnyLane, PackedFrame, PeerAcceptance, PeerIdentity } from "@raftkv/protocol";
-import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { Periodic } from "../pace/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 import { refusalOf, whyNotDialled } from "../net/tls/dial-errors.js";
 import type { LiveCertificates } from "../net/tls/live-certificates.js";
@@ -65,7 +66,7 @@ export class LaneConnection {
   #retryTimer: Timer | null = null;
   /** Whether the last attempt ended because one side rejected the other. */
   #wasRefused = false;
-  #pingTimer: Timer | null = null;
+  #pingTimer: Periodic | null = null;
   #pingsUnanswered = 0;
   /** The last warning logged, kept so that it is not logged twice in a row. */
   #complaint: string | null = null;
@@ -218,7 +219,7 @@ export class LaneConnection {
   #startPings(socket: WebSocket): void {
     this.#pingsUnanswered = 0;
     const progress = new LinkProgress();
-    this.#pingTimer = setInterval(() => {
+    this.#pingTimer = new Periodic(() => {
       // Pings queue behind data. A link that is still draining gets extra time for the data in the kernel's buffers.
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
@@ -236,7 +237,7 @@ export class LaneConnection {
     if (socket !== this.#socket) return;
     this.#socket = null;
     this.#stream = null;
-    if (this.#pingTimer !== null) clearInterval(this.#pingTimer);
+    this.#pingTimer?.stop();
     const wasUp = this.#up;
     this.#up = false;
     if (wasUp && !this.#closed) this.#options.onDown();

@@ -32,7 +32,7 @@ export function groupOver(raft: object): Group {
   } as unknown as GroupHost;
   return new Group(host, {
     raft: raft as RecoveredGroup["raft"],
-    pace: { heartbeatMs: 100, electionTimeoutMs: 1_000 },
+    pace: { tickMs: 10, napTicks: 5, heartbeatMs: 100, electionTimeoutMs: 1_000 },
     replica: null,
     appliedIndex: logIndex(0),
   });

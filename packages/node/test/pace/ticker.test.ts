@@ -1,5 +1,8 @@
 import { expect } from "chai";
-import { TickClock } from "../../dist/pace/ticker.js";
+import { until } from "@raftkv/kit";
+import { idleTicksOf } from "../../dist/group/raft-options.js";
+import { Periodic, nextMultiple } from "../../dist/pace/periodic.js";
+import { TickClock, Ticker } from "../../dist/pace/ticker.js";
 
 function taken(clock: TickClock, times: readonly number[]): number[] {
   return times.map((nowMs) => clock.take(nowMs));
@@ -28,5 +31,67 @@ describe("the clock's ticks", () => {
 
   it("are all made up behind a busy turn where they are short", () => {
     expect(taken(new TickClock(1, 500, 0), [6, 12, 32])).to.deep.equal([6, 6, 20]);
+  });
+});
+
+describe("a node that sleeps through ticks", () => {
+  const pace = { tickMs: 10, heartbeatMs: 50, electionTimeoutMs: 500, napTicks: 5 };
+  const follower = { role: "follower", leader: "n1", electionElapsedTicks: 0, electionTimeoutTicks: 60 };
+  const idleTicks = (status: object): number => idleTicksOf({ transfer: null, ...status } as never, pace);
+
+  it("counts the ticks that it planned to sleep, but not a stall on top of them", () => {
+    const clock = new TickClock(10, 500, 0);
+    expect([clock.take(50, 5), clock.take(200, 15), clock.take(5_000, 5)]).to.deep.equal([5, 15, 7]);
+    expect(new TickClock(10, 150, 0).take(150, 15), "a third of the election timeout (R7)").to.equal(5);
+  });
+
+  it("wakes for each heartbeat as a leader, and for each tick of a transfer", () => {
+    expect(idleTicks({ role: "leader" })).to.equal(5);
+    expect(idleTicks({ role: "leader", transfer: {} })).to.equal(1);
+  });
+
+  it("never sleeps past its election timeout, nor at all once the leader is missing", () => {
+    expect(idleTicks(follower)).to.equal(15);
+    expect(idleTicks({ ...follower, electionTimeoutTicks: 3 })).to.equal(3);
+    expect(idleTicks({ ...follower, electionElapsedTicks: 11 })).to.equal(1);
+    expect(idleTicks({ ...follower, leader: null })).to.equal(1);
+  });
+
+  describe("with an hour to sleep", () => {
+    const HOUR_TICKS = 3_600_000;
+    let calls: number[];
+    let ticker: Ticker;
+
+    beforeEach(async () => {
+      calls = [];
+      const onTicks = (_nowMs: number, ticks: number): number => (calls.push(ticks), HOUR_TICKS);
+      ticker = new Ticker({ tickMs: 1, electionTimeoutMs: 3 * HOUR_TICKS, heardTicks: 30, onTicks });
+      await until("the first tick", () => calls.length === 1);
+    });
+    afterEach(() => ticker.stop());
+
+    it("runs the ticks that are due before a peer's message", async () => {
+      await until("a message finds enough ticks due", () => (ticker.heard(), calls.length === 2));
+      expect(calls[1]).to.be.at.least(30);
+    });
+
+    it("wakes when an event sets a deadline, and stays stopped afterwards", async () => {
+      ticker.wake();
+      await until("the next tick", () => calls.length === 2);
+      ticker.stop();
+      ticker.wake();
+      const later = new Promise<void>((resolve) => {
+        const periodic = new Periodic(() => (periodic.stop(), resolve()), 40);
+      });
+      await later;
+      ticker.heard();
+      expect(calls).to.have.length(2);
+    });
+  });
+});
+
+describe("periodic tasks", () => {
+  it("fall due together, whenever they began", () => {
+    expect([0, 1, 249.9, 250].map((nowMs) => nextMultiple(nowMs, 250))).to.deep.equal([250, 250, 250, 500]);
   });
 });

@@ -11,7 +11,7 @@ import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
  * µs, as much as a dozen puts. The delay does not affect readers, because the changes are in memory.
  */
 const WRITE_BYTES_MIN = 256 * 1024;
-const WRITE_DELAY_MS = 40;
+const WRITE_DELAY_MS = 250;
 
 /** Complete entries that are written to LevelDB as one batch (S5). */
 class PendingBatch {

@@ -102,7 +102,7 @@ export class WriteAdmission {
     this.#refuseWaiting((write) => write.needsLeader && !this.#hasRoomFor(write), refusal);
   }
 
-  /** Drops the waiting writes of a closed connection. Those in the log keep their permits until they are decided. */
+  /** Drops the waiting writes of a closed connection. Writes in the log keep their permits until they are decided. */
   disconnected(origin: WriteOrigin): void {
     this.#refuseWaiting((write) => write.needsLeader && write.origin === origin, STOPPING);
   }

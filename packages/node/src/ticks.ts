@@ -1,0 +1,28 @@
+import type { DiskSpace } from "./data-dir/disk-space.js";
+import type { Frontend } from "./frontend.js";
+import type { Group } from "./group/group.js";
+import { HandOver } from "./group/hand-over.js";
+import { Ticker } from "./pace/ticker.js";
+import type { PeerTransport } from "./peer/transport.js";
+
+interface Ticked {
+  readonly transport: PeerTransport;
+  readonly space: DiskSpace;
+  readonly frontend: Frontend;
+}
+
+/** Ticks all parts of a node, as often as the most demanding one needs it. */
+export function startTicks(group: Group, { frontend, space, transport }: Ticked): Ticker {
+  const handOver = new HandOver(group);
+  return new Ticker({
+    ...group.pace,
+    heardTicks: Math.max(1, group.pace.napTicks - 1),
+    onTicks: (nowMs, ticks) => {
+      group.tick(nowMs, ticks);
+      transport.tick(nowMs);
+      handOver.tick(nowMs, space.admits && !group.isStalled);
+      frontend.tick(nowMs, space.hasSpare);
+      return frontend.needsTicks ? 1 : group.idleTicks;
+    },
+  });
+}

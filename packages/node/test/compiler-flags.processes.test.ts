@@ -1,0 +1,32 @@
+import { spawnSync } from "node:child_process";
+import { expect } from "chai";
+import { compilerFlags } from "../dist/compiler-flags.js";
+
+const MODULE = new URL("../dist/compiler-flags.js", import.meta.url).href;
+
+/** Runs a process that serves this many requests between two checks, and returns what it printed after three checks. */
+function flagsAfter(requestsPerCheck: number): { stdout: string; stderr: string } {
+  const program = `
+    import v8 from "node:v8";
+    import { syncBuiltinESMExports } from "node:module";
+    const set = v8.setFlagsFromString;
+    v8.setFlagsFromString = (flag) => (console.log(flag), set(flag));
+    syncBuiltinESMExports();
+    const { tuneCompiler } = await import(${JSON.stringify(MODULE)});
+    let checks = 0;
+    tuneCompiler(() => (++checks > 3 ? process.exit() : checks * ${requestsPerCheck}));`;
+  return spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
+}
+
+describe("the flags of V8's compilers", () => {
+  const { heavy, light } = compilerFlags(process.versions.node);
+  const lines = (flags: readonly string[]): string => flags.map((flag) => `${flag}\n`).join("");
+
+  it("stay cheap under a light load", () => {
+    expect(flagsAfter(100)).to.include({ stdout: lines(light), stderr: "" });
+  });
+
+  it("change once under a heavy load, and are all known to this version", () => {
+    expect(flagsAfter(2_000)).to.include({ stdout: lines([...light, ...heavy]), stderr: "" });
+  });
+});
