@@ -130,7 +130,7 @@ export class Connection implements ServiceConnection {
   }
 
   read(read: LentRead): void {
-    this.query(adaptLentRead(read, () => this.read(read)));
+    this.query(adaptLentRead(read));
   }
 
   askLeader(request: WireRequest, onReply: (reply: Reply) => void): void {

@@ -149,6 +149,44 @@ describe("a node that is lent to another protocol", () => {
     expect(await ask(catalogRequest(1, 0))).to.include({ code: "INVALID_ARGUMENT" });
   });
 
+  it("tells the time that a lease has left while large reads fill the queue (C5)", async () => {
+    const granted = await write(cluster.connect(leader), { kind: "leaseGrant", ttlMs: 600_000 });
+    if (granted.kind !== "leaseGrant") expect.fail(JSON.stringify(granted));
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => (finish = resolve));
+    const scanner = cluster.connect(leader);
+    const scan = { linearizable: false, deadlineMs: 0, isLarge: true, run: () => finished };
+    for (let count = 0; count < 32; count += 1) scanner.query({ ...scan, send: () => 0, refused: finish });
+    // A new lane makes the follower a client that has had no reply yet.
+    cluster.cutForwardLanes();
+    const reply = await new Promise<Reply>((resolve) => {
+      cluster.connect(follower).askLeader(leaseTimeToLiveRequest(1, 0, granted.lease, false), resolve);
+    });
+    finish();
+    expect(reply).to.include({ ttlMs: 600_000 });
+  });
+
+  it("repeats a read written for 0.2.0 that returns null, but only until its deadline", async () => {
+    let endMs = Infinity;
+    let lateRuns = 0;
+    const read = (deadlineMs: number, nulls: number) =>
+      new Promise<string>((resolve) => {
+        const run = (): number | null => {
+          // One run may have passed the node's check just before the deadline.
+          if (performance.now() > endMs) lateRuns += 1;
+          if ((nulls -= 1) >= 0 && lateRuns < 2) return null;
+          resolve("answered");
+          return 0;
+        };
+        const refused = ({ code }: { code: string }): void => resolve(code);
+        cluster.connect(leader).read({ linearizable: true, deadlineMs, isLarge: true, run, refused });
+      });
+    expect(await read(0, 1)).to.equal("answered");
+    const endless = read(100, Infinity);
+    endMs = performance.now() + 100;
+    expect(await endless).to.be.oneOf(["TIMEOUT", "UNAVAILABLE"]);
+  });
+
   it("holds back what a client sends beyond its share, and begins all of it later (C7)", async () => {
     const fullness: boolean[] = [];
     const connection = cluster.connect(follower, (isFull) => fullness.push(isFull));

@@ -164,6 +164,11 @@ class NativeRead implements PathRead<Answer> {
     this.#requester = requester;
   }
 
+  get isAlwaysSmall(): boolean {
+    const { op } = this.#request;
+    return !this.isLarge && (op === Op.leaseTimeToLive || op === Op.catalog);
+  }
+
   denial(users: UsersView): RequestRefusal | null {
     return authorizeRead(this.#request, this.#requester.login, users);
   }

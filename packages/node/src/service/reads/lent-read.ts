@@ -1,6 +1,9 @@
 // Supports protocols written for 0.2.0, which check the leader lease themselves and reply from within `run`.
+import { InvariantViolation } from "raft-ts";
 import type { ReadNeed } from "../../auth/authorize.js";
 import type { RequestRefusal } from "../../base/refusals.js";
+import { LASTING_PERMIT } from "../../group/pending-reads.js";
+import type { ReadPermit } from "../../group/pending-reads.js";
 import type { ServingData } from "../../group/serving.js";
 import type { ReadContext } from "./read-path.js";
 
@@ -22,10 +25,13 @@ export interface LentRead {
   refused(refusal: RequestRefusal): void;
 }
 
-/** Adapts a `LentRead` to `Read`. A read that has already replied is not rerun if the lease then expires. */
-export function adaptLentRead(read: LentRead, readAgain: () => void) {
-  let answeredBytes: number | null = null;
-  const note = (bytes: number | null): number | null => (answeredBytes = bytes);
+const EXPIRED_PERMIT: ReadPermit = { isValid: () => false };
+
+/**
+ * Adapts a `LentRead` to `Read`. A `LentRead` has checked the lease itself, so its verdict replaces the permit: the read
+ * path repeats a read that returned null, and never repeats a read that has replied.
+ */
+export function adaptLentRead(read: LentRead) {
   return {
     get needs() {
       return read.needs;
@@ -33,19 +39,18 @@ export function adaptLentRead(read: LentRead, readAgain: () => void) {
     linearizable: read.linearizable,
     deadlineMs: read.deadlineMs,
     isLarge: read.isLarge,
-    run(data: Data, context?: ReadContext): number | null | Promise<number | null> {
-      if (answeredBytes !== null) return answeredBytes;
-      const outcome = read.run(data, { holds: () => context?.permit.isValid() === true });
+    run(data: Data, context?: ReadContext): number | Promise<number> {
+      if (context === undefined) throw new InvariantViolation("a read ran outside the read path");
+      const settle = (bytes: number | null): number => {
+        context.permit = bytes === null ? EXPIRED_PERMIT : LASTING_PERMIT;
+        return bytes ?? 0;
+      };
+      const outcome = read.run(data, { holds: () => context.permit.isValid() });
       return outcome === null || typeof outcome === "number"
-        ? note(outcome)
-        : Promise.resolve(outcome).then(note);
+        ? settle(outcome)
+        : Promise.resolve(outcome).then(settle);
     },
-    send(bytes: number | null): number {
-      if (bytes === null) readAgain();
-      return bytes ?? 0;
-    },
-    refused(refusal: RequestRefusal): void {
-      if (answeredBytes === null) read.refused(refusal);
-    },
+    send: (bytes: number): number => bytes,
+    refused: (refusal: RequestRefusal): void => read.refused(refusal),
   };
 }

@@ -46,7 +46,7 @@ export interface Reader {
 
 /** The context of a running read. A long read should stop once `isWanted` reports a disconnect or timeout (C7). */
 export interface ReadContext {
-  readonly permit: ReadPermit;
+  permit: ReadPermit;
   isWanted(): boolean;
 }
 
@@ -55,6 +55,8 @@ export interface PathRead<Result = unknown> {
   readonly linearizable: boolean;
   /** Large reads queue behind each other, so that small ones never wait for them (C5). */
   readonly isLarge: boolean;
+  /** True if the reply is always small. Such a read never queues, whatever its client has read before. */
+  readonly isAlwaysSmall?: boolean;
   /** The keys to be read, if known. The read then waits only for entries that could change those keys (R28). */
   readonly subject: ReadSubject | null;
   /** Called in the same turn as `run`, so the permissions and the data come from the same state (A2). */
@@ -121,7 +123,7 @@ export class ReadPath {
     if (reader.closed) return;
     // Otherwise a small frame of reads could request more data than fits in memory (C7).
     if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
-    else if (read.isLarge || mayReadMuch(reader)) this.#enqueue(attempt);
+    else if (read.isLarge || (mayReadMuch(reader) && read.isAlwaysSmall !== true)) this.#enqueue(attempt);
     else this.#run(attempt)?.catch(this.#options.onFailed);
   };
 
