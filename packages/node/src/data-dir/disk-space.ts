@@ -28,7 +28,7 @@ const HYSTERESIS = 1 / 16;
  * Free-space thresholds. Below `spare`, optional data is deleted. Below `admit`, client writes are rejected. Below
  * `append`, the leader's entries are dropped.
  */
-export interface Watermarks {
+export interface SpaceThresholds {
   readonly spare: number;
   readonly admit: number;
   readonly append: number;
@@ -43,7 +43,7 @@ export interface Watermarks {
 export function watermarks(
   totalBytes: number,
   { reserveBytes, segmentBytes }: Pick<DiskSpaceOptions, "reserveBytes" | "segmentBytes">,
-): Watermarks {
+): SpaceThresholds {
   const reserve = Math.min(reserveBytes, totalBytes / 2);
   const admit = reserve + segmentBytes;
   return {
@@ -63,13 +63,13 @@ export class DiskSpace {
   #freeBytes = 0;
   /** The estimated space used since the last check. */
   #spentBytes = 0;
-  #marks: Watermarks = { spare: 0, admit: 0, append: 0 };
+  #thresholds: SpaceThresholds = { spare: 0, admit: 0, append: 0 };
   #admits = true;
   #takesEntries = true;
   #hasSpare = true;
-  #looking = false;
-  #complained = false;
-  #toldOfGuess = false;
+  #isChecking = false;
+  #warnedOfFailure = false;
+  #warnedOfGuess = false;
   #timer: Periodic | null = null;
 
   constructor(options: DiskSpaceOptions) {
@@ -79,8 +79,8 @@ export class DiskSpace {
 
   /** Resolves after the first check, and keeps checking until `close`. */
   async watch(): Promise<void> {
-    await this.#look();
-    this.#timer = new Periodic(() => void this.#look(), this.#options.checkIntervalMs);
+    await this.#check();
+    this.#timer = new Periodic(() => void this.#check(), this.#options.checkIntervalMs);
   }
 
   get freeBytes(): number {
@@ -104,43 +104,43 @@ export class DiskSpace {
 
   /** The free space required to accept client writes. */
   get neededBytes(): number {
-    return Math.ceil(this.#marks.admit * (this.#admits ? 1 : 1 + HYSTERESIS));
+    return Math.ceil(this.#thresholds.admit * (this.#admits ? 1 : 1 + HYSTERESIS));
   }
 
   /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
-    const { admit, append } = this.#marks;
+    const { admit, append } = this.#thresholds;
     // Below `admit` a follower still accepts entries, so the next threshold must be watched just as closely.
     const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
-    if (this.#freeBytes - this.#spentBytes < next) void this.#look();
+    if (this.#freeBytes - this.#spentBytes < next) void this.#check();
   }
 
   close(): void {
     this.#timer?.stop();
   }
 
-  async #look(): Promise<void> {
-    if (this.#looking) return;
-    this.#looking = true;
+  async #check(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
     this.#spentBytes = 0;
     try {
-      this.#judge(await this.#statfs(this.#options.directory));
+      this.#update(await this.#statfs(this.#options.directory));
     } catch (error) {
-      this.#complain(error as Error);
+      this.#warnOfFailure(error as Error);
     } finally {
-      this.#looking = false;
+      this.#isChecking = false;
     }
   }
 
-  #judge({ bsize, blocks, bavail, isGuessed }: FileSystemSpace): void {
-    if (isGuessed === true) this.#tellOfGuess(bsize);
-    this.#marks = watermarks(bsize * blocks, this.#options);
+  #update({ bsize, blocks, bavail, isGuessed }: FileSystemSpace): void {
+    if (isGuessed === true) this.#warnOfGuess(bsize);
+    this.#thresholds = watermarks(bsize * blocks, this.#options);
     this.#freeBytes = bsize * bavail;
     const left = this.#freeBytes - COPIES * this.#options.inflightBytes();
-    this.#hasSpare = passes(left, this.#marks.spare, this.#hasSpare);
-    this.#takesEntries = passes(left, this.#marks.append, this.#takesEntries);
-    const admits = passes(left, this.#marks.admit, this.#admits);
+    this.#hasSpare = passes(left, this.#thresholds.spare, this.#hasSpare);
+    this.#takesEntries = passes(left, this.#thresholds.append, this.#takesEntries);
+    const admits = passes(left, this.#thresholds.admit, this.#admits);
     if (admits === this.#admits) return;
     this.#admits = admits;
     const { directory, logger, onFull } = this.#options;
@@ -156,9 +156,9 @@ export class DiskSpace {
     onFull();
   }
 
-  #tellOfGuess(blockBytes: number): void {
-    if (this.#toldOfGuess) return;
-    this.#toldOfGuess = true;
+  #warnOfGuess(blockBytes: number): void {
+    if (this.#warnedOfGuess) return;
+    this.#warnedOfGuess = true;
     const { directory, logger } = this.#options;
     logger.warn(
       { directory, blockBytes },
@@ -168,9 +168,9 @@ export class DiskSpace {
   }
 
   /** Logs the first failed check only. The last successful check stays in effect. */
-  #complain(error: Error): void {
-    if (this.#complained) return;
-    this.#complained = true;
+  #warnOfFailure(error: Error): void {
+    if (this.#warnedOfFailure) return;
+    this.#warnedOfFailure = true;
     const { directory, logger } = this.#options;
     logger.warn(
       { directory, error: error.message },
@@ -179,6 +179,6 @@ export class DiskSpace {
   }
 }
 
-function passes(left: number, mark: number, before: boolean): boolean {
-  return left >= (before ? mark : mark * (1 + HYSTERESIS));
+function passes(left: number, threshold: number, before: boolean): boolean {
+  return left >= (before ? threshold : threshold * (1 + HYSTERESIS));
 }

@@ -5,7 +5,7 @@ import { syncDirectory } from "./durable-file.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { visible } from "../base/visible-text.js";
 import { holdsData } from "../settings/holds-data.js";
-import { listedPoints, mountedPoints, readMountTables, realPlace } from "./mounts.js";
+import { listedPoints, mountedPoints, readMountTables, resolveLinks } from "./mounts.js";
 import type { MountTables } from "./mounts.js";
 
 // A directory whose disk is not mounted looks unused, and --init would start a new cluster in it (R25). To detect this,
@@ -21,30 +21,30 @@ export function markerOf(mountPoint: string): string {
 }
 
 /** Returns the directory and its ancestors except the root, nearest first. */
-function placesOf(directory: string): readonly string[] {
-  const places: string[] = [];
-  for (let at = realPlace(directory); dirname(at) !== at; at = dirname(at)) places.push(at);
-  return places;
+function pathsUpFrom(directory: string): readonly string[] {
+  const paths: string[] = [];
+  for (let at = resolveLinks(directory); dirname(at) !== at; at = dirname(at)) paths.push(at);
+  return paths;
 }
 
 /** Returns the directories that lead only to the log, which may be on a separate disk. */
-function placesOfLog(dataDir: string): readonly string[] {
-  const shared = placesOf(dataDir);
-  return placesOf(join(dataDir, "wal")).filter((place) => !shared.includes(place));
+function logOnlyPaths(dataDir: string): readonly string[] {
+  const shared = pathsUpFrom(dataDir);
+  return pathsUpFrom(join(dataDir, "wal")).filter((path) => !shared.includes(path));
 }
 
-/** Describes the first of `places` that should be a mount point but is not, or returns null. */
-function missingMount(places: readonly string[], tables: MountTables): string | null {
+/** Describes the first of `paths` that should be a mount point but is not, or returns null. */
+function missingMount(paths: readonly string[], tables: MountTables): string | null {
   // Without a mount table, as outside Linux, nothing can be checked.
   if (tables.mountinfo === "") return null;
   const mounted = mountedPoints(tables);
   const listed = listedPoints(tables);
-  for (const place of places.filter((candidate) => !mounted.has(candidate))) {
-    const marker = markerOf(place);
+  for (const path of paths.filter((candidate) => !mounted.has(candidate))) {
+    const marker = markerOf(path);
     if (existsSync(marker))
-      return `${place} was a mount point and is none now: mount its disk, or remove ${marker} if it is to have none`;
-    if (listed.has(place))
-      return `${place} is a mount point in /etc/fstab and is none now: mount its disk, or take that line out`;
+      return `${path} was a mount point and is none now: mount its disk, or remove ${marker} if it is to have none`;
+    if (listed.has(path))
+      return `${path} is a mount point in /etc/fstab and is none now: mount its disk, or take that line out`;
   }
   return null;
 }
@@ -54,11 +54,11 @@ function missingMount(places: readonly string[], tables: MountTables): string | 
  * @throws {DataDirectoryError} NOT_MOUNTED if the directory holds no data and its disk is not mounted.
  */
 export function demandMounted(dataDir: string, tables: MountTables = readMountTables()): void {
-  for (const [directory, places] of [
-    [dataDir, placesOf(dataDir)],
-    [join(dataDir, "wal"), placesOfLog(dataDir)],
+  for (const [directory, paths] of [
+    [dataDir, pathsUpFrom(dataDir)],
+    [join(dataDir, "wal"), logOnlyPaths(dataDir)],
   ] as const) {
-    const missing = holdsData(directory) ? null : missingMount(places, tables);
+    const missing = holdsData(directory) ? null : missingMount(paths, tables);
     if (missing !== null)
       throw new DataDirectoryError("NOT_MOUNTED", visible(`${directory} holds no data, and ${missing}`));
   }
@@ -66,26 +66,26 @@ export function demandMounted(dataDir: string, tables: MountTables = readMountTa
 
 /** Returns a warning if the data is underneath an unmounted mount point, where it may be an outdated copy. */
 export function remarksOnMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
-  const missing = missingMount([...placesOfLog(dataDir), ...placesOf(dataDir)], tables);
+  const missing = missingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
   return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
 }
 
 /** `npm start` keeps its cluster in the current directory. That disk is evidently mounted, and needs no marker. */
-function placesAboveLocalCluster(dataDir: string): readonly string[] {
+function pathsAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);
   const isLocal = basename(cluster) === ".raftkv" && existsSync(join(cluster, "cluster.json"));
-  return isLocal ? placesOf(dirname(cluster)) : [];
+  return isLocal ? pathsUpFrom(dirname(cluster)) : [];
 }
 
 /** Returns the mount points to mark. Shared temporary file systems such as /tmp and /dev/shm are left out. */
 function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
   const mounted = mountedPoints(tables);
-  const real = realPlace(dataDir);
-  const temporary = real.startsWith(realPlace(tmpdir()) + sep) ? placesOf(tmpdir()) : [];
-  const others = [...temporary, ...placesAboveLocalCluster(dataDir)];
-  return [...placesOfLog(dataDir), ...placesOf(dataDir)].filter((place) => {
-    const isShared = others.includes(place) || (place !== real && mounted.get(place) === "tmpfs");
-    return mounted.has(place) && !isShared;
+  const real = resolveLinks(dataDir);
+  const temporary = real.startsWith(resolveLinks(tmpdir()) + sep) ? pathsUpFrom(tmpdir()) : [];
+  const others = [...temporary, ...pathsAboveLocalCluster(dataDir)];
+  return [...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)].filter((path) => {
+    const isShared = others.includes(path) || (path !== real && mounted.get(path) === "tmpfs");
+    return mounted.has(path) && !isShared;
   });
 }
 

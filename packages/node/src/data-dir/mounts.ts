@@ -62,17 +62,19 @@ export function listedPoints({ fstab }: MountTables): ReadonlySet<string> {
 }
 
 /** Resolves symbolic links like `realpath`, but also works if the path or a link's target does not exist. */
-export function realPlace(path: string, linksLeft = LINKS_MAX): string {
+export function resolveLinks(path: string, linksLeft = LINKS_MAX): string {
   try {
     return realpathSync(path);
   } catch {
     if (dirname(path) === path) return path;
   }
-  const place = join(realPlace(dirname(path), linksLeft), basename(path));
+  const resolved = join(resolveLinks(dirname(path), linksLeft), basename(path));
   try {
-    return linksLeft === 0 ? place : realPlace(resolve(dirname(place), readlinkSync(place)), linksLeft - 1);
+    return linksLeft === 0
+      ? resolved
+      : resolveLinks(resolve(dirname(resolved), readlinkSync(resolved)), linksLeft - 1);
   } catch {
     // The path is not a symbolic link.
-    return place;
+    return resolved;
   }
 }

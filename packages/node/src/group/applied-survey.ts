@@ -10,12 +10,12 @@ const OWN_READ_ID = 0;
 /** Rounds start at a random number below this, so that a response to a previous process matches no current round. */
 const FIRST_ROUND_MAX = 2 ** 47;
 
-type Standing = Pick<RaftStatus, "configuration" | "configurationIndex" | "currentTerm" | "leader">;
+type SurveyStatus = Pick<RaftStatus, "configuration" | "configurationIndex" | "currentTerm" | "leader">;
 
 export interface AppliedSurveyOptions {
   readonly group: GroupId;
   readonly self: ServerId;
-  readonly standing: () => Standing;
+  readonly standing: () => SurveyStatus;
   /** Returns the last entry applied to the store, or null while the store is unavailable. */
   readonly applied: () => Applied | null;
   /** Whether a member is connected and its version supports surveys. */
@@ -87,9 +87,9 @@ export class AppliedSurvey {
     const { applied, group, mayAsk, send, standing } = this.#options;
     const others = this.#others(standing());
     const index = applied()?.index ?? -1;
-    const isInVain = (member: ServerId): boolean =>
+    const wouldFail = (member: ServerId): boolean =>
       !mayAsk(member) || (this.#answers.get(member)?.index ?? 0) > index;
-    if (others.some(isInVain)) return;
+    if (others.some(wouldFail)) return;
     for (const member of others) send(member, { kind: "surveyRequest", group, round: this.#nextRound });
     this.#nextRound += 1;
   }
@@ -125,14 +125,14 @@ export class AppliedSurvey {
   }
 
   /** Returns the value for `SurveyResponse.index`, or null if it is not known yet. */
-  #bound({ configurationIndex }: Standing): LogIndex | null {
+  #bound({ configurationIndex }: SurveyStatus): LogIndex | null {
     const applied = this.#options.applied();
     if (applied === null || this.#firstReadIndex === null) return null;
     return logIndex(Math.max(applied.index, this.#firstReadIndex, configurationIndex));
   }
 
   /** Learners are included, because they serve reads too. */
-  #others({ configuration }: Standing): ServerId[] {
+  #others({ configuration }: SurveyStatus): ServerId[] {
     return dataMembers(configuration).filter((member) => member !== this.#options.self);
   }
 }

@@ -45,11 +45,11 @@ export class CatchUp {
   /** When the sender of the held appends was last heard from. */
   #heardMs = 0;
   /** Whether that sender appears to have gone silent. */
-  #isDoubted = false;
-  #lookedMs = 0;
+  #seemsSilent = false;
+  #checkedMs = 0;
   /** The number of missing entries at the last progress check, or 0 when not catching up. */
-  #lackedThen = 0;
-  #lackedMost = 0;
+  #lastLag = 0;
+  #largestLag = 0;
 
   /** `take` receives the held appends in order. */
   constructor(options: CatchUpOptions, take: (append: Append) => void) {
@@ -64,11 +64,11 @@ export class CatchUp {
     if (message.kind !== "appendRequest") return false;
     // There is a new leader. The old leader's appends are obsolete and would be mistaken for heartbeats (R4).
     if (last !== undefined && message.term > last.term) this.drop();
-    if (this.#held.length === 0 && lacks(message) <= FAR_ENTRIES) {
+    if (this.#held.length === 0 && lagOf(message) <= FAR_ENTRIES) {
       this.#ended();
       return false;
     }
-    if (last !== undefined && (isAgain(message, last) || this.#isFullWith(message))) return true;
+    if (last !== undefined && (isResend(message, last) || this.#isFullWith(message))) return true;
     if (this.#held.length === 0) this.#heardMs = performance.now();
     this.#held.push(message);
     this.#heldBytes += message.entries.length;
@@ -84,7 +84,7 @@ export class CatchUp {
   drop(): void {
     this.#held = [];
     this.#heldBytes = 0;
-    this.#isDoubted = false;
+    this.#seemsSilent = false;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
   }
@@ -95,24 +95,24 @@ export class CatchUp {
     if (first === undefined) return;
     // Appends from a silent leader would act as heartbeats and delay an election (R4). A live leader resends them.
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
-      if (this.#isDoubted) {
+      if (this.#seemsSilent) {
         this.drop();
         return;
       }
       // This process may have been paused, so pending input is read before the appends are dropped.
-      this.#isDoubted = true;
+      this.#seemsSilent = true;
       const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#next()), 1);
       this.#timer = timer;
       return;
     }
-    this.#isDoubted = false;
-    const isFar = lacks(first) > FAR_ENTRIES;
+    this.#seemsSilent = false;
+    const isFar = lagOf(first) > FAR_ENTRIES;
     if (isFar && this.#options.unapplied() > UNAPPLIED_MAX) {
       this.#timer = setTimeout(this.#next, APPLY_WAIT_MS);
       return;
     }
-    this.#watch(lacks(first));
-    this.#takeTogether();
+    this.#checkProgress(lagOf(first));
+    this.#takeBatch();
     if (this.#held.length === 0) return;
     this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
@@ -122,7 +122,7 @@ export class CatchUp {
     return this.#held.length > 0 && this.#heldBytes + entries.length > HELD_BYTES_MAX;
   }
 
-  #takeTogether(): void {
+  #takeBatch(): void {
     let count = 0;
     let bytes = 0;
     while (count < this.#held.length && bytes < TURN_BYTES) {
@@ -142,32 +142,32 @@ export class CatchUp {
   }
 
   /** Adjusts the throttle to the progress made, since clients may write faster than a throttled member catches up. */
-  #watch(lacked: number): void {
+  #checkProgress(lag: number): void {
     const nowMs = performance.now();
-    if (nowMs - this.#lookedMs < PROGRESS_MS) return;
-    this.#lackedMost = Math.max(this.#lackedMost, lacked);
-    const closed = this.#lackedThen - lacked;
-    const wanted = PROGRESS_PART * this.#lackedMost;
-    if (this.#lackedThen > 0) {
+    if (nowMs - this.#checkedMs < PROGRESS_MS) return;
+    this.#largestLag = Math.max(this.#largestLag, lag);
+    const closed = this.#lastLag - lag;
+    const wanted = PROGRESS_PART * this.#largestLag;
+    if (this.#lastLag > 0) {
       if (closed < wanted) this.#options.cpuThrottle.hurry();
       else if (closed > EASY_FACTOR * wanted) this.#options.cpuThrottle.ease();
     }
-    this.#lookedMs = nowMs;
-    this.#lackedThen = lacked;
+    this.#checkedMs = nowMs;
+    this.#lastLag = lag;
   }
 
   #ended(): void {
-    this.#lackedThen = 0;
-    this.#lackedMost = 0;
+    this.#lastLag = 0;
+    this.#largestLag = 0;
     this.#options.cpuThrottle.done();
   }
 }
 
 /** Whether an append repeats the last one. A leader keeps resending until it gets an acknowledgement. */
-function isAgain({ entries, prevLogIndex, term }: Append, last: Append): boolean {
+function isResend({ entries, prevLogIndex, term }: Append, last: Append): boolean {
   return last.term === term && last.prevLogIndex === prevLogIndex && last.entries.length >= entries.length;
 }
 
-function lacks({ commitIndex, prevLogIndex }: Append): number {
+function lagOf({ commitIndex, prevLogIndex }: Append): number {
   return commitIndex - prevLogIndex;
 }

@@ -2,7 +2,7 @@
 const PAUSE_MS = { first: 1_000, last: 60_000 };
 
 /** The part of a group that `HandOver` needs. */
-export interface Leads {
+export interface LeadingGroup {
   readonly leads: boolean;
   /** Transfers leadership to the most suitable member (§3.10). */
   handOver(): void;
@@ -10,11 +10,11 @@ export interface Leads {
 
 /** Transfers leadership away from a leader whose disk is full or stalled, since another member's may work (W12). */
 export class HandOver {
-  readonly #group: Leads;
+  readonly #group: LeadingGroup;
   #pauseMs = PAUSE_MS.first;
   #nextMs = 0;
 
-  constructor(group: Leads) {
+  constructor(group: LeadingGroup) {
     this.#group = group;
   }
 

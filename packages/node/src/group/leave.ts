@@ -3,7 +3,7 @@ import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Group } from "./group.js";
 
 /** The polling interval while waiting for a new leader. */
-const LOOK_MS = 2;
+const POLL_MS = 2;
 /** The total wait, in election timeouts. A failed transfer takes one. */
 const TIMEOUTS_MAX = 3;
 
@@ -26,14 +26,14 @@ export interface LeaveOptions {
 export async function leave(group: Group, options: LeaveOptions): Promise<void> {
   const { electionTimeoutMs, hasFailed, takeNoMore } = options;
   const endMs = performance.now() + TIMEOUTS_MAX * electionTimeoutMs;
-  const goesOn = (): boolean => performance.now() < endMs && !hasFailed();
-  while (group.leads && goesOn() && hasSuccessor(group, options)) {
+  const mayWait = (): boolean => performance.now() < endMs && !hasFailed();
+  while (group.leads && mayWait() && hasSuccessor(group, options)) {
     group.handOver();
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
   // No member took over. Unless new writes are rejected, the last ones would never get a reply.
   if (group.leads) takeNoMore();
-  while (group.pendingWrites > 0 && group.leader !== null && goesOn()) await pause(LOOK_MS);
+  while (group.pendingWrites > 0 && group.leader !== null && mayWait()) await pause(POLL_MS);
 }
 
 function hasSuccessor({ status }: Group, { transport }: LeaveOptions): boolean {

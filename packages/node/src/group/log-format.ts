@@ -3,7 +3,7 @@ import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, LogWriter, Raft, ServerId } from "raft-ts";
 import type { LogProposal } from "./writes/log-proposal.js";
 
-type Standing = Pick<Raft<LogProposal>, "commitIndex" | "configuration" | "configurationIndex">;
+type ConfigurationState = Pick<Raft<LogProposal>, "commitIndex" | "configuration" | "configurationIndex">;
 
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -12,7 +12,7 @@ const READ_BYTES_MAX = 4 * 1024 * 1024;
  * member, or a membership change is uncommitted.
  */
 export function formatOfAll(
-  { commitIndex, configuration, configurationIndex }: Standing,
+  { commitIndex, configuration, configurationIndex }: ConfigurationState,
   formatOf: (server: ServerId) => number | null,
 ): number | null {
   if (configurationIndex > commitIndex) return null;

@@ -7,7 +7,7 @@ import { logIndex } from "raft-ts";
 import type { Frame, LogIndex } from "raft-ts";
 
 /** The most bytes of entries decoded at a time, which takes a millisecond or two (C5). */
-const LOOK_BYTES_MAX = 256 * 1024;
+const DECODE_BYTES_MAX = 256 * 1024;
 /** Commands that change no key and make no revision unreadable. */
 const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "leaseGrant",
@@ -19,7 +19,7 @@ const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "hashPart",
 ] as const);
 /** Commands that change only the chunks of streams. */
-const OF_STREAMS: ReadonlySet<(Command | Op)["kind"]> = new Set([
+const STREAM_COMMANDS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "append",
   "streamChange",
   "streamUpkeep",
@@ -77,7 +77,7 @@ export class UnappliedEntries {
     if (store?.applied.index !== this.#appliedIndex) return null;
     // The store may already have reached `index`, because the applier only reports at the end of a batch.
     if (index <= this.#appliedIndex) return () => true;
-    if (!this.#lookUpTo(index)) return null;
+    if (!this.#decodeUpTo(index)) return null;
     const changes = this.#changes;
     return (subject) => {
       if (subject === null || changes.isUnknown) return false;
@@ -89,12 +89,16 @@ export class UnappliedEntries {
   }
 
   /** Decodes the entries up to `index`. Returns false if some are not available yet. */
-  #lookUpTo(index: LogIndex): boolean {
+  #decodeUpTo(index: LogIndex): boolean {
     const changes = this.#changes;
     if (index <= changes.lastIndex) return true;
     // A follower's entries beyond its commit index may still be replaced.
     if (index > this.#options.commitIndex()) return false;
-    const frames = this.#options.cached(logIndex(changes.lastIndex + 1), logIndex(index + 1), LOOK_BYTES_MAX);
+    const frames = this.#options.cached(
+      logIndex(changes.lastIndex + 1),
+      logIndex(index + 1),
+      DECODE_BYTES_MAX,
+    );
     for (const frame of frames ?? []) changes.add(frame);
     return index <= changes.lastIndex;
   }
@@ -160,7 +164,7 @@ class PossibleChanges {
       for (const op of [...command.then, ...command.else]) this.#addCommand(op);
     else if (command.kind === "leaseRevoke") this.#revoked.add(command.lease);
     else if (command.kind === "expire") for (const key of command.keys) this.#keys.add(nameOf(key));
-    else if (OF_STREAMS.has(command.kind)) this.#changesChunks = true;
+    else if (STREAM_COMMANDS.has(command.kind)) this.#changesChunks = true;
     else if (command.kind === "compact") this.compacts = true;
     else if (command.kind === "clock") this.#expires = true;
     else if (command.kind !== "get" && !HARMLESS.has(command.kind)) this.isUnknown = true;

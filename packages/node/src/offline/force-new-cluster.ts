@@ -54,7 +54,7 @@ export async function forceNewCluster(
     const record = openRecordOf(dataDir);
     // The log returns the shapes only once.
     const shapes = log.shapes(FIRST_GROUP);
-    const survivor = await look(dataDir, record, log, shapes);
+    const survivor = await inspect(dataDir, record, log, shapes);
     if (!decide(survivor)) return null;
     const before = inForce(log, shapes);
     return { ...survivor, newClusterId: await carryOut(dataDir, record, log, survivor, before) };
@@ -66,7 +66,7 @@ export async function forceNewCluster(
 /** Checks that this user owns the log. Opening it creates a segment, which the node's user must be able to read. */
 export function demandOwner(dataDir: string): void {
   // The log directory is checked, because the data directory may be a volume owned by another user.
-  const log = lookAt(join(dataDir, "wal"));
+  const log = statOf(join(dataDir, "wal"));
   if (log === null)
     throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node that has taken part in a cluster`);
   const { uid } = log;
@@ -79,7 +79,7 @@ export function demandOwner(dataDir: string): void {
 }
 
 /** Returns null if the path does not exist. A permission error throws, so that a survivor is not mistaken for lost. */
-function lookAt(path: string): Stats | null {
+function statOf(path: string): Stats | null {
   try {
     return statSync(path, { throwIfNoEntry: false }) ?? null;
   } catch (error) {
@@ -89,7 +89,7 @@ function lookAt(path: string): Stats | null {
   }
 }
 
-async function look(
+async function inspect(
   dataDir: string,
   record: NodeRecord,
   log: LogWriter,
@@ -162,7 +162,7 @@ async function carryOut(
   saveRecord(dataDir, { ...forced, unfinished: true });
   const recovered = log.recovered(FIRST_GROUP);
   const nextTerm = term((recovered?.hardState.currentTerm ?? 0) + 1);
-  const configuration = alone(record, own.id, before);
+  const configuration = soleVoter(record, own.id, before);
   const header = { group: FIRST_GROUP, term: nextTerm, index: own.index, kind: "configuration" as const };
   const entry = encodeFrame(header, Buffer.from(encodeConfiguration(configuration)));
   log.append({
@@ -186,7 +186,7 @@ function inForce(log: LogWriter, shapes: RecoveredShapes | null): Configuration 
     : configurationOf(last);
 }
 
-function alone(record: NodeRecord, id: ServerId, before: Configuration | null): Configuration {
+function soleVoter(record: NodeRecord, id: ServerId, before: Configuration | null): Configuration {
   const itself = record.members.find(({ name }) => name === record.name);
   const entry: MemberEntry = {
     name: record.name,

@@ -71,14 +71,14 @@ export interface Restored {
 }
 
 /** A data directory to clean up if the restore fails. */
-interface Place {
+interface CreatedDirectory {
   readonly dataDir: string;
   /** The outermost directory that the restore created, or null if all existed. */
   readonly outermost: string | null;
 }
 
 /** A data directory that is being restored. */
-interface Making {
+interface Target {
   readonly name: string;
   readonly dataDir: string;
   readonly groupDir: string;
@@ -108,27 +108,27 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     demandWritable(resolve(dataDir));
     await demandEmpty(dataDir);
   }
-  const places: Place[] = [];
-  const making: Making[] = [];
+  const created: CreatedDirectory[] = [];
+  const pending: Target[] = [];
   try {
     for (const { dataDir, name } of targets) {
-      places.push({ dataDir, outermost: createDirectory(resolve(dataDir)) });
-      making.push(await begin({ name, dataDir }, members));
+      created.push({ dataDir, outermost: createDirectory(resolve(dataDir)) });
+      pending.push(await begin({ name, dataDir }, members));
     }
-    const restored = await restore(options, making);
+    const restored = await restore(options, pending);
     // Warnings are dropped here, because the node repeats them when it starts.
     for (const { dataDir } of targets) markMounts(resolve(dataDir));
     return restored;
   } catch (error) {
-    for (const { writer } of making) await writer?.abort();
+    for (const { writer } of pending) await writer?.abort();
     // The order is reversed, because the first target may have created the common parent directory.
-    for (const place of places.toReversed()) await takeAway(place);
+    for (const directory of created.toReversed()) await removeCreated(directory);
     throw error;
   }
 }
 
 /** The directory was empty or missing before, so any node files in it were created by this restore. */
-async function takeAway({ dataDir, outermost }: Place): Promise<void> {
+async function removeCreated({ dataDir, outermost }: CreatedDirectory): Promise<void> {
   for (const name of ["node.json.tmp", "node.json", "groups"])
     await rm(join(dataDir, name), { recursive: true, force: true });
   if (outermost === null) return;
@@ -168,7 +168,7 @@ async function demandEmpty(dataDir: string): Promise<void> {
 async function begin(
   { name, dataDir }: { readonly name: string; readonly dataDir: string },
   members: readonly InitialMember[],
-): Promise<Making> {
+): Promise<Target> {
   const groupDir = join(dataDir, "groups", String(FIRST_GROUP));
   const isWitness = members.some((member) => member.name === name && member.witness);
   if (isWitness) return { name, dataDir, groupDir, writer: null };
@@ -176,28 +176,28 @@ async function begin(
   return { name, dataDir, groupDir, writer: await receiveSnapshot(groupDir) };
 }
 
-async function restore(options: RestoreOptions, making: readonly Making[]): Promise<Restored> {
+async function restore(options: RestoreOptions, pending: readonly Target[]): Promise<Restored> {
   const contents = options.control ? (await inspectSnapshot(options.file)).hash : null;
-  const parser = await readInto(options, making);
+  const parser = await readInto(options, pending);
   const { about, digest, head } = parser;
   if (about === null || digest === null || head === null) throw new Error("a snapshot that ended is whole");
   const changed = await changedHead(head, options);
-  for (const { groupDir, writer } of making) {
+  for (const { groupDir, writer } of pending) {
     if (writer === null) continue;
     await writer.finish(() => changed);
     await installSnapshot(groupDir);
   }
-  const stateHash = contents === null ? null : await controlled(making, changed, contents);
+  const stateHash = contents === null ? null : await verifyStores(pending, changed, contents);
   const { index, term, revision, floor, keys } = changed;
   const source = sourceOf(digest, changed, options.holdExpiry === true);
-  for (const { name, dataDir } of making) {
+  for (const { name, dataDir } of pending) {
     saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
   }
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
 /** Verifies each chunk of the file and writes it to every store. */
-async function readInto(options: RestoreOptions, making: readonly Making[]): Promise<SnapshotFileParser> {
+async function readInto(options: RestoreOptions, pending: readonly Target[]): Promise<SnapshotFileParser> {
   const total = statSync(options.file).size;
   let chunks: Buffer[] = [];
   const parser = new SnapshotFileParser(options.file, { chunk: ({ bytes }) => chunks.push(bytes) });
@@ -205,7 +205,7 @@ async function readInto(options: RestoreOptions, making: readonly Making[]): Pro
   let bytes = 0;
   for await (const piece of flow) {
     parser.push(piece as Buffer);
-    for (const chunk of chunks) for (const { writer } of making) await writer?.add(chunk);
+    for (const chunk of chunks) for (const { writer } of pending) await writer?.add(chunk);
     chunks = [];
     bytes += (piece as Buffer).length;
     options.onProgress(bytes, total);
@@ -242,9 +242,9 @@ function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boole
 }
 
 /** Opens each store as a node would, verifies its contents against the snapshot, and returns the state hash. */
-async function controlled(making: readonly Making[], head: Checkpoint, contents: string): Promise<string> {
+async function verifyStores(pending: readonly Target[], head: Checkpoint, contents: string): Promise<string> {
   const expected = hashWhole(head, contents, await hashSmallState(head.state, head.floor));
-  for (const { dataDir, groupDir, writer } of making) {
+  for (const { dataDir, groupDir, writer } of pending) {
     if (writer === null) continue;
     const store = await Store.open(groupDir);
     try {

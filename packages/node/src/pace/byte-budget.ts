@@ -20,7 +20,7 @@ export interface ByteBudgetOptions<T> {
 const WAITING_OVERHEAD_BYTES = 256;
 
 /** Full scans of the queue are 1 ms apart per this many waiters, which keeps them to a few percent of the time. */
-const LOOKED_AT_PER_MS = 1024;
+const SCANNED_PER_MS = 1024;
 
 /** The queue array is compacted when it has more than this many unused slots at the front. */
 const HEAD_MAX = 1024;
@@ -41,7 +41,7 @@ export class ByteBudget<T extends Permitted> {
   /** A lower bound on the waiters' deadlines. */
   #nextExpiryMs = Infinity;
   /** The earliest time for the next full scan of the queue. */
-  #nextLookMs = 0;
+  #nextScanMs = 0;
   #granting = false;
 
   constructor(options: ByteBudgetOptions<T>) {
@@ -92,8 +92,8 @@ export class ByteBudget<T extends Permitted> {
    */
   expire(nowMs: number): T[] {
     if (nowMs < this.#nextExpiryMs) return [];
-    if (nowMs < this.#nextLookMs) return this.#expireInFront(nowMs);
-    this.#nextLookMs = nowMs + this.waiting / LOOKED_AT_PER_MS;
+    if (nowMs < this.#nextScanMs) return this.#expireInFront(nowMs);
+    this.#nextScanMs = nowMs + this.waiting / SCANNED_PER_MS;
     return this.remove((holder) => holder.expiresAtMs <= nowMs);
   }
 
@@ -139,7 +139,7 @@ export class ByteBudget<T extends Permitted> {
       for (;;) {
         const next = this.#queue[this.#head];
         if (next === undefined || !this.#fits(next)) return;
-        this.#leaveFront(next);
+        this.#dequeue(next);
         this.#grant(next);
         this.#onGranted(next);
       }
@@ -152,20 +152,20 @@ export class ByteBudget<T extends Permitted> {
     const expired: T[] = [];
     for (let next = this.#queue[this.#head]; next !== undefined; next = this.#queue[this.#head]) {
       if (next.expiresAtMs > nowMs) break;
-      this.#leaveFront(next);
+      this.#dequeue(next);
       expired.push(next);
     }
     if (expired.length > 0) this.#grantWaiting();
     return expired;
   }
 
-  #leaveFront(first: T): void {
+  #dequeue(first: T): void {
     this.#head += 1;
-    if (this.#head === this.#queue.length || this.#head > HEAD_MAX) this.#moveUp();
+    if (this.#head === this.#queue.length || this.#head > HEAD_MAX) this.#compact();
     this.#waitingBytes -= first.bytes + WAITING_OVERHEAD_BYTES;
   }
 
-  #moveUp(): void {
+  #compact(): void {
     this.#queue = this.#head === this.#queue.length ? [] : this.#queue.slice(this.#head);
     this.#head = 0;
   }

@@ -34,7 +34,7 @@ const MISDIRECTED = 421;
 /** A small limit is enough, because every plain HTTP request to this address is rejected immediately. */
 const HTTP_REQUESTS_MAX = 16;
 /** The interval for checking certificates, and connections that do not read their responses. */
-const LOOK_MS = 250;
+const CHECK_MS = 250;
 
 /** Limits on the resources that connections to the peer address may use (C7). */
 export interface AcceptorLimits {
@@ -78,12 +78,12 @@ export class PeerAcceptor {
   readonly #options: AcceptorOptions;
   readonly #http: Server;
   readonly #sockets: WebSocketServer;
-  readonly #door: ConnectionGate;
+  readonly #gate: ConnectionGate;
   readonly #lines: RepeatedLines;
   /** Counts open connections per peer and lane. A new one often arrives before the old one is known to be dead. */
   readonly #open = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
-  #looker: Periodic | null = null;
+  #checkTimer: Periodic | null = null;
   #cutCount = 0;
   #refused = 0;
 
@@ -91,7 +91,7 @@ export class PeerAcceptor {
     this.#options = options;
     const { certificates, limits, logRepeatMs, logger } = options;
     this.#lines = new RepeatedLines(logger, logRepeatMs);
-    this.#door = new ConnectionGate({
+    this.#gate = new ConnectionGate({
       who: "members",
       handshakeMs: limits.handshakeMs,
       waitingMax: limits.waiting,
@@ -104,7 +104,7 @@ export class PeerAcceptor {
       wantsCertificates: certificates?.areWanted ?? false,
     });
     this.#http = createHttpServer(limits.handshakeMs, certificates);
-    this.#door.guard(this.#http);
+    this.#gate.guard(this.#http);
     this.#sockets = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
@@ -114,7 +114,7 @@ export class PeerAcceptor {
 
   /** The number of connections that have not sent a hello yet. */
   get waiting(): number {
-    return this.#door.waiting;
+    return this.#gate.waiting;
   }
 
   /** The number of connections closed because of invalid data or a timeout. */
@@ -135,19 +135,19 @@ export class PeerAcceptor {
   /** Starts listening and returns the bound address. */
   async listen(): Promise<HostPort> {
     const bound = await listen(this.#http, this.#options.listen);
-    this.#looker = new Periodic(() => {
+    this.#checkTimer = new Periodic(() => {
       const nowMs = performance.now();
       this.#options.certificates?.look(nowMs);
-      this.#door.look(nowMs);
-    }, LOOK_MS);
+      this.#gate.look(nowMs);
+    }, CHECK_MS);
     return bound;
   }
 
   async close(): Promise<void> {
-    this.#looker?.stop();
+    this.#checkTimer?.stop();
     for (const socket of this.#sockets.clients) socket.terminate();
     this.#sockets.close();
-    this.#door.close();
+    this.#gate.close();
     this.#lines.close();
     await new Promise<void>((resolve) => {
       this.#http.close(() => resolve());
@@ -174,36 +174,36 @@ export class PeerAcceptor {
   }
 
   /** @param said the peer's name from the upgrade request, or null if its version does not send one. */
-  #connected(socket: WebSocket, under: Socket, said: string | null): void {
+  #connected(socket: WebSocket, stream: Socket, said: string | null): void {
     let peer: PeerHello | null = null;
     // Once the connection has been rejected or closed, further data is ignored.
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
-    const name = (): string => peer?.name ?? said ?? `a stranger at ${remoteOf(under)}`;
+    const name = (): string => peer?.name ?? said ?? `a stranger at ${remoteOf(stream)}`;
     const cut = (why: string): void => {
       if (isOver) return;
       isOver = true;
       this.#cut(socket, name(), why);
     };
     const deadline = setTimeout(() => cut("no hello came in time"), handshakeMs);
-    const back = wayBack(socket, under);
-    const bytesBefore = under.bytesRead;
+    const back = replyChannel(socket, stream);
+    const bytesBefore = stream.bytesRead;
     // `ws` only delivers complete frames, so the size of a partial hello is limited here.
     const measure = (): void => {
-      if (under.bytesRead - bytesBefore > PEER_HELLO_BYTES_MAX)
+      if (stream.bytesRead - bytesBefore > PEER_HELLO_BYTES_MAX)
         cut(`its hello is larger than ${PEER_HELLO_BYTES_MAX} bytes`);
     };
-    under.on("data", measure);
+    stream.on("data", measure);
     socket.on("message", (data) => {
       if (isOver) return;
       try {
         if (peer === null) {
           clearTimeout(deadline);
-          under.off("data", measure);
+          stream.off("data", measure);
           peer = this.#greeted(socket, data as Buffer, said);
           isOver = peer === null;
           if (peer !== null) {
-            this.#door.admitted(under);
+            this.#gate.admitted(stream);
             this.#peers.set(socket, peer);
             this.#count(peer, 1);
             this.#options.onGreeted(peer);
@@ -286,14 +286,14 @@ export class PeerAcceptor {
   }
 }
 
-function wayBack(socket: WebSocket, under: Socket): ReplyChannel {
+function replyChannel(socket: WebSocket, stream: Socket): ReplyChannel {
   return {
     get closed() {
       return socket.readyState !== WebSocket.OPEN;
     },
     send(frame) {
       // The header and the frame go out in one write, where `ws` would use two.
-      if (!this.closed) under.write(withHead(frame, false));
+      if (!this.closed) stream.write(withHead(frame, false));
     },
   };
 }

@@ -14,11 +14,11 @@ export class AddressBook {
   /** The addresses in the current `--initial-cluster`, by name. */
   readonly #listed: ReadonlyMap<string, string>;
   /** The addresses that members advertise, by server id. */
-  readonly #said = new Map<string, string>();
+  readonly #advertised = new Map<string, string>();
   /** The address at which this node last reached each member, and the one it advertised then, by server id. */
   readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
   /** The member list that each member reported, by the reporter's server id. */
-  readonly #told = new Map<string, readonly PeerMember[]>();
+  readonly #reported = new Map<string, readonly PeerMember[]>();
 
   constructor(initialCluster: readonly InitialMember[]) {
     this.#listed = new Map(initialCluster.map((member) => [member.name, formatHostPort(member)]));
@@ -30,15 +30,15 @@ export class AddressBook {
    */
   heard(peer: PeerIdentity, own: PeerIdentity, address: string | null = null): void {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
-    if (mayHaveMoved(peer) || own.membersIndex > 0) this.#said.set(peer.serverId, peer.advertisePeer);
-    else this.#said.delete(peer.serverId);
+    if (mayHaveMoved(peer) || own.membersIndex > 0) this.#advertised.set(peer.serverId, peer.advertisePeer);
+    else this.#advertised.delete(peer.serverId);
     // Members that moved can dial a node that did not. Two members that both moved need a third to find each other.
-    if (mayHaveMoved(own)) this.#told.set(peer.serverId, peer.members);
+    if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
   }
 
   /** Returns the address that a server advertises, or null if it has not connected or has not moved. */
   said(serverId: string): string | null {
-    return this.#said.get(serverId) ?? null;
+    return this.#advertised.get(serverId) ?? null;
   }
 
   /**
@@ -58,8 +58,12 @@ export class AddressBook {
   /** Returns a member's alternative addresses. One without a known id has none, since any node could claim its name. */
   elsewhere({ name, peer, serverId }: PeerMember): string[] {
     if (serverId === null) return [];
-    const told = [...this.#told.values()].flat().filter((member) => member.serverId === serverId);
-    const all = [this.#said.get(serverId), this.#listed.get(name), ...told.map((member) => member.peer)];
+    const reported = [...this.#reported.values()].flat().filter((member) => member.serverId === serverId);
+    const all = [
+      this.#advertised.get(serverId),
+      this.#listed.get(name),
+      ...reported.map((member) => member.peer),
+    ];
     return [...new Set(all)].filter(
       (address): address is string => address !== undefined && address !== peer,
     );

@@ -64,11 +64,11 @@ function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
     record.restored === null
       ? "start those that have a wrong one again, with the right one"
       : "restore those that have a wrong one again, with the right one";
-  const isStranger = peer.clusterId === null && !record.members.some(({ name }) => name === peer.name);
+  const isUnlisted = peer.clusterId === null && !record.members.some(({ name }) => name === peer.name);
   return (
     `${record.name} is for a cluster of ${own}, ${peer.name} ${peer.clusterId === null ? "is for" : "has formed"} one of ${other}: ` +
     `all its members need the same --initial-cluster; ${remedy}` +
-    (isStranger ? `. If ${peer.name} is to join later, it waits until there is a cluster` : "")
+    (isUnlisted ? `. If ${peer.name} is to join later, it waits until there is a cluster` : "")
   );
 }
 

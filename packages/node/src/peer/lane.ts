@@ -69,7 +69,7 @@ export class LaneConnection {
   #pingTimer: Periodic | null = null;
   #pingsUnanswered = 0;
   /** The last warning logged, kept so that it is not logged twice in a row. */
-  #complaint: string | null = null;
+  #lastWarning: string | null = null;
 
   constructor(options: LaneOptions) {
     this.#options = options;
@@ -114,7 +114,7 @@ export class LaneConnection {
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));
     socket.on("error", (error) => {
       // After a rejection, the error only reports that this side closed the socket.
-      if (!this.#wasRefused) this.#complain(whyNotDialled(error, this.#options.certificates !== null));
+      if (!this.#wasRefused) this.#warn(whyNotDialled(error, this.#options.certificates !== null));
     });
     socket.on("close", () => this.#lost(socket));
   }
@@ -132,7 +132,7 @@ export class LaneConnection {
         generateMask: zeroMask,
       });
     } catch (error) {
-      this.#complain((error as Error).message);
+      this.#warn((error as Error).message);
       return null;
     }
   }
@@ -195,7 +195,7 @@ export class LaneConnection {
       // The peer's member list may have caused this connection to be closed.
       if (this.#closed) return;
       this.#up = true;
-      this.#complaint = null;
+      this.#lastWarning = null;
       this.#options.onUp(welcome);
     } catch (error) {
       this.#refused(socket, (error as Error).message);
@@ -205,13 +205,13 @@ export class LaneConnection {
   #refused(socket: WebSocket, message: string): void {
     this.#retryMs = RETRY_MS_MAX;
     this.#wasRefused = true;
-    this.#complain(message);
+    this.#warn(message);
     socket.terminate();
   }
 
-  #complain(message: string): void {
-    if (message === this.#complaint || this.#closed) return;
-    this.#complaint = message;
+  #warn(message: string): void {
+    if (message === this.#lastWarning || this.#closed) return;
+    this.#lastWarning = message;
     const { address, lane, logger, peerName } = this.#options;
     logger.warn({ peer: peerName, address, lane }, `no connection to ${peerName}: ${message}`);
   }
@@ -224,7 +224,7 @@ export class LaneConnection {
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
-        this.#complain("it does not answer any more");
+        this.#warn("it does not answer any more");
         socket.terminate();
         return;
       }

@@ -33,7 +33,7 @@ import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 
 /** The shortest interval at which a raised watermark is sent to the other members. */
-const TELL_FLOOR_MS = 250;
+const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame, which is ample for Raft's largest message and for the largest entry. */
 function peerFrameBytesMax(options: NodeOptions): number {
@@ -77,9 +77,9 @@ export class PeerTransport {
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
-  readonly #floors: Watermarks;
-  #toldFloor: LogFloor | null = null;
-  #toldAtMs = 0;
+  readonly #watermarks: Watermarks;
+  #sentWatermark: LogFloor | null = null;
+  #sentAtMs = 0;
   #closed = false;
   #closing: Promise<unknown> | null = null;
 
@@ -87,7 +87,7 @@ export class PeerTransport {
     this.#options = transportOptions;
     const { options, formation, logger, onConnectionLost } = transportOptions;
     this.#certificates = LiveCertificates.ofPeerAddress(options, logger);
-    this.#floors = new Watermarks({
+    this.#watermarks = new Watermarks({
       ...transportOptions,
       dataDir: options.dataDir,
       serverId: formation.record.serverId,
@@ -118,13 +118,13 @@ export class PeerTransport {
         else this.#received(peer, bytes);
       },
       onPing: (peer, data) => {
-        const floor = decodeFloorPing(peer.serverId, data);
-        if (floor !== null && formation.member(peer.serverId) !== null) this.#floors.heard(floor);
+        const watermark = decodeFloorPing(peer.serverId, data);
+        if (watermark !== null && formation.member(peer.serverId) !== null) this.#watermarks.heard(watermark);
       },
       // Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4).
       onLost: (peer) => {
         if (peer.lane !== "control") return;
-        if (this.#closing === null) void this.#floors.save();
+        if (this.#closing === null) void this.#watermarks.save();
         onConnectionLost(serverId(peer.serverId));
       },
     });
@@ -177,18 +177,18 @@ export class PeerTransport {
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#toldAtMs < TELL_FLOOR_MS) return;
-    this.#toldAtMs = nowMs;
+    if (nowMs - this.#sentAtMs < SEND_WATERMARK_MS) return;
+    this.#sentAtMs = nowMs;
     this.sendWatermark();
-    this.#floors.tick(nowMs);
+    this.#watermarks.tick(nowMs);
   }
 
   /** Sends this server's watermark to the other members if it has risen (R27). */
   sendWatermark(): void {
-    const floor = this.#floors.own();
-    if (floor === this.#toldFloor) return;
-    this.#toldFloor = floor;
-    for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(floor));
+    const watermark = this.#watermarks.own();
+    if (watermark === this.#sentWatermark) return;
+    this.#sentWatermark = watermark;
+    for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(watermark));
   }
 
   /** Statistics about incoming connections. */
@@ -235,12 +235,12 @@ export class PeerTransport {
   async close(): Promise<void> {
     this.leave();
     for (const { lanes } of this.#links.values()) lanes.snapshot.close();
-    this.#closing ??= Promise.all([this.#floors.save(), this.#acceptor.close()]);
+    this.#closing ??= Promise.all([this.#watermarks.save(), this.#acceptor.close()]);
     await this.#closing;
   }
 
   #identity(): PeerIdentity {
-    return { ...this.#options.formation.identity(), floors: this.#floors.all() };
+    return { ...this.#options.formation.identity(), floors: this.#watermarks.all() };
   }
 
   /**
@@ -249,7 +249,7 @@ export class PeerTransport {
   #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
-    const evidence = refusal === null ? this.#floors.meet(peer) : null;
+    const evidence = refusal === null ? this.#watermarks.meet(peer) : null;
     if (evidence === null) return refusal;
     try {
       formation.foundOlder(evidence);
@@ -282,7 +282,7 @@ export class PeerTransport {
     for (const lane of LANES) link.lanes[lane].redial();
   }
 
-  #tellIfMoved(name: string, address: string): void {
+  #warnIfMoved(name: string, address: string): void {
     const configured = this.#links.get(name)?.address ?? address;
     if (configured === address) return;
     this.#options.logger.warn(
@@ -328,10 +328,10 @@ export class PeerTransport {
       address: member.peer,
       onUp: ({ version }, address) => {
         logger.debug({ peer: member.name, lane }, `connected to ${member.name}`);
-        if (lane === "control") this.#tellIfMoved(member.name, address);
+        if (lane === "control") this.#warnIfMoved(member.name, address);
         forward()?.found(address, version);
         // The watermark may have risen since the hello was sent, so it is sent again.
-        this.#toldFloor = null;
+        this.#sentWatermark = null;
       },
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);

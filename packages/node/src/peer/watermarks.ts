@@ -42,7 +42,9 @@ export class Watermarks {
 
   constructor(options: WatermarksOptions) {
     this.#options = options;
-    this.#others = new Map(readWatermarks(options.dataDir).map((floor) => [floor.serverId, floor]));
+    this.#others = new Map(
+      readWatermarks(options.dataDir).map((watermark) => [watermark.serverId, watermark]),
+    );
     this.#own = { serverId: options.serverId, term: 0, index: 0 };
   }
 
@@ -65,9 +67,9 @@ export class Watermarks {
   /** Records the watermark that a server reported for itself. */
   heard({ index, serverId, term }: LogFloor): void {
     const before = this.#others.get(serverId) ?? { serverId, term: 0, index: 0 };
-    const floor = raised(before, term, index);
-    if (floor === before) return;
-    this.#others.set(serverId, floor);
+    const watermark = raised(before, term, index);
+    if (watermark === before) return;
+    this.#others.set(serverId, watermark);
     this.#isChanged = true;
   }
 
@@ -112,7 +114,11 @@ export class Watermarks {
   }
 }
 
-function raised(floor: LogFloor, term: number, index: number): LogFloor {
-  if (term <= floor.term && index <= floor.index) return floor;
-  return { serverId: floor.serverId, term: Math.max(term, floor.term), index: Math.max(index, floor.index) };
+function raised(watermark: LogFloor, term: number, index: number): LogFloor {
+  if (term <= watermark.term && index <= watermark.index) return watermark;
+  return {
+    serverId: watermark.serverId,
+    term: Math.max(term, watermark.term),
+    index: Math.max(index, watermark.index),
+  };
 }

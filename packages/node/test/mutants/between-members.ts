@@ -6,7 +6,7 @@ const session = mutantsIn("service/forward/own-session.ts", "service/forward/for
 const asking = mutantsIn("service/forward/forward-connection.ts", "service/service");
 const answered = mutantsIn("service/forward/answered-writes.ts", "service/service");
 const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
-const floors = mutantsIn("peer/watermarks.ts", "peer/watermarks");
+const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
 /** Errors in what members do for each other, and in what they know of each other. */
@@ -43,24 +43,30 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "if (watches.isDelivering) return null;",
     "",
   ]),
-  floors("R27", "a floor counts entries that are not committed", [
+  watermarks("R27", "a watermark counts entries that are not committed", [
     "Math.min(durableIndex, commitIndex)",
     "durableIndex",
   ]),
-  floors("R27", "a floor counts entries that are not synced", [
+  watermarks("R27", "a watermark counts entries that are not synced", [
     "Math.min(durableIndex, commitIndex)",
     "commitIndex",
   ]),
-  floors("R27", "a floor counts entries that a snapshot is replacing", [
+  watermarks("R27", "a watermark counts entries that a snapshot is replacing", [
     "durableIndex > base.index",
     "durableIndex > 0",
   ]),
-  floors("R27", "a floor counts acknowledgements of what is not committed", [
+  watermarks("R27", "a watermark counts acknowledgements of what is not committed", [
     "Math.min(matchIndex, commitIndex)",
     "matchIndex",
   ]),
-  floors("R27", "a floor is held against the log as it was opened", ["status() ?? recovered", "recovered"]),
-  floors("R27", "a floor's term is not looked at", ["if (currentTerm < term)", "if (currentTerm < 0)"]),
+  watermarks("R27", "a watermark is held against the log as it was opened", [
+    "status() ?? recovered",
+    "recovered",
+  ]),
+  watermarks("R27", "a watermark's term is not looked at", [
+    "if (currentTerm < term)",
+    "if (currentTerm < 0)",
+  ]),
   checked("R25", "a checksum under a damaged name passes for none", [
     " || Object.values(fields).some(looksLikeChecksum)",
     "",

@@ -13,12 +13,12 @@ export const OUT_OF_STEP: readonly Mutant[] = [
     "commitIndex: () => Math.max(applier.commitIndex, raft.commitIndex) as LogIndex,",
   ]),
   members("C1", "a late change of the members that the core has appended is refused as not done", [
-    'asked.doing === "transfer" ? unavailable(',
-    "asked.entry === null ? unavailable(",
+    'request.doing === "transfer" ? unavailable(',
+    "request.entry === null ? unavailable(",
   ]),
   members("C1", "a change of the members that a snapshot has replaced is told as done", [
-    "if (standing === asked.entry.term)",
-    "if (standing === null || standing === asked.entry.term)",
+    "if (committedTerm === request.entry.term)",
+    "if (committedTerm === null || committedTerm === request.entry.term)",
   ]),
   lagging("service/forward/answered-writes.ts")(
     "C10",

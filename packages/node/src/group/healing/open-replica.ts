@@ -25,7 +25,7 @@ export interface OpenReplicaOptions {
 export async function openReplica(options: OpenReplicaOptions): Promise<Replica> {
   const { directory, mayHeal, logBase, logFormat, storeOptions } = options;
   try {
-    return await openWhole(options);
+    return await openIntact(options);
   } catch (error) {
     const damage = levelFailure(directory, error);
     if (!(damage instanceof StoreCorruptError) || !mayHeal || logBase === null) throw error;
@@ -36,7 +36,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
   }
 }
 
-async function openWhole(options: OpenReplicaOptions): Promise<Replica> {
+async function openIntact(options: OpenReplicaOptions): Promise<Replica> {
   const { directory, mayHeal, logBase, logFormat, storeOptions } = options;
   // This may finish installing a leader's snapshot, which makes an existing damage note obsolete.
   await settleSnapshot(directory, logBase);

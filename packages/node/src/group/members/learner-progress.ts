@@ -2,11 +2,11 @@ import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
 /** A learner keeps up if, in this many consecutive checks, it had all entries that existed at the previous check. */
-const LOOKS = 5;
+const CHECKS = 5;
 /** A learner that stays slightly behind for this many checks also qualifies. Its link or its disk is just slow. */
-const LOOKS_NEAR = 50;
+const CHECKS_NEAR = 50;
 
-interface Looked {
+interface LastCheck {
   readonly lastIndex: number;
   /** The number of consecutive checks in which the learner had reached the previous check's last index. */
   readonly kept: number;
@@ -19,22 +19,22 @@ interface Looked {
  * may still be slow to acknowledge entries, and as a voter it would delay commits (R22).
  */
 export class LearnerProgress {
-  readonly #looks = new Map<ServerId, Looked>();
+  readonly #checks = new Map<ServerId, LastCheck>();
 
-  look(view: MembersView): void {
+  check(view: MembersView): void {
     const { configuration, lagMax, lastIndex } = view;
-    for (const id of this.#looks.keys()) if (!configuration.learners.includes(id)) this.#looks.delete(id);
+    for (const id of this.#checks.keys()) if (!configuration.learners.includes(id)) this.#checks.delete(id);
     for (const id of configuration.learners) {
-      const before = this.#looks.get(id);
+      const before = this.#checks.get(id);
       const { matchIndex = 0, state = null } = view.progressOf(id) ?? {};
       const kept = before !== undefined && matchIndex >= before.lastIndex ? before.kept + 1 : 0;
       const isNear = state === "replicate" && view.lagOf(id) <= lagMax;
-      this.#looks.set(id, { lastIndex, kept, near: isNear ? (before?.near ?? 0) + 1 : 0 });
+      this.#checks.set(id, { lastIndex, kept, near: isNear ? (before?.near ?? 0) + 1 : 0 });
     }
   }
 
   keepsUp(id: ServerId): boolean {
-    const looked = this.#looks.get(id);
-    return looked !== undefined && (looked.kept >= LOOKS || looked.near >= LOOKS_NEAR);
+    const last = this.#checks.get(id);
+    return last !== undefined && (last.kept >= CHECKS || last.near >= CHECKS_NEAR);
   }
 }

@@ -4,7 +4,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 
 /** An operator's request to configure leader leases. A null `lease` disables them. */
-export interface LeasesWish {
+export interface LeasesChange {
   readonly kind: "leases";
   readonly lease: LeaseSettings | null;
 }

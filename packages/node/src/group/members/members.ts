@@ -17,15 +17,15 @@ import type { LogProposal } from "../writes/log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../../base/refusals.js";
 import { isSameLease, leasesRefusal } from "./leases.js";
-import type { LeasesWish } from "./leases.js";
+import type { LeasesChange } from "./leases.js";
 import { LearnerProgress } from "./learner-progress.js";
 import { planOf, removalOf } from "./plan.js";
 import type { Binding } from "./plan.js";
 import { membersOf, viewOf } from "./view.js";
-import type { MembersView, Places } from "./view.js";
+import type { KnownMembers, MembersView } from "./view.js";
 
 /** The interval at which the leader checks whether a new node can become a learner, or a learner a voter. */
-const LOOK_MS = 100;
+const CHECK_MS = 100;
 
 /** Receives the outcome of a membership change or leadership transfer, exactly once. */
 export interface MembersRequester {
@@ -40,7 +40,7 @@ export interface MembersOptions {
   readonly raft: Raft<LogProposal>;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly leader: () => LeaderHint | null;
-  readonly places: Places;
+  readonly places: KnownMembers;
   /** Returns the current log format on a leader that is certain of it, otherwise null. */
   readonly logFormat: () => number | null;
   /** Returns the newest log format that every member supports, or null if some member is unreachable. */
@@ -49,18 +49,22 @@ export interface MembersOptions {
   readonly onConfiguration: (configuration: Configuration, index: LogIndex, isCommitted: boolean) => void;
 }
 
-type Wish = MembersChange | Binding | LeasesWish | { readonly kind: "transfer"; readonly to: string | null };
+type Operation =
+  | MembersChange
+  | Binding
+  | LeasesChange
+  | { readonly kind: "transfer"; readonly to: string | null };
 
-interface Asked {
-  readonly wish: Wish;
+interface QueuedRequest {
+  readonly operation: Operation;
   /** Null if the leader started the change by itself. */
   readonly requester: MembersRequester | null;
   /** Whether the leader must remove itself, because no other member took over from it. */
-  alone: boolean;
+  removesItself: boolean;
 }
 
 /** The request that the Raft core is working on. There is at most one at a time (R21). */
-interface UnderWay extends Asked {
+interface ActiveRequest extends QueuedRequest {
   readonly doing: "change" | "transfer";
   /** The position of the configuration entry, once it has been appended. */
   entry: { readonly index: LogIndex; readonly term: Term } | null;
@@ -72,30 +76,30 @@ interface UnderWay extends Asked {
  */
 export class Members {
   readonly #options: MembersOptions;
-  #queue: Asked[] = [];
-  #underWay: UnderWay | null = null;
+  #queue: QueuedRequest[] = [];
+  #active: ActiveRequest | null = null;
   /** These requesters get the member list once the configuration is committed. */
   readonly #listers: MembersRequester[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #learners = new LearnerProgress();
-  #nextLookMs = 0;
+  #nextCheckMs = 0;
 
   constructor(options: MembersOptions) {
     this.#options = options;
   }
 
   change(change: MembersChange, requester: MembersRequester): void {
-    this.#ask({ wish: change, requester, alone: false });
+    this.#enqueue({ operation: change, requester, removesItself: false });
   }
 
   /** Transfers leadership to the named member, or to the most suitable one if `to` is null (§3.10, R20). */
   transfer(to: string | null, requester: MembersRequester): void {
-    this.#ask({ wish: { kind: "transfer", to }, requester, alone: false });
+    this.#enqueue({ operation: { kind: "transfer", to }, requester, removesItself: false });
   }
 
   /** Sets or disables leader leases (R19). The settings are part of the configuration in the log. */
   setLeases(lease: LeaseSettings | null, requester: MembersRequester): void {
-    this.#ask({ wish: { kind: "leases", lease }, requester, alone: false });
+    this.#enqueue({ operation: { kind: "leases", lease }, requester, removesItself: false });
   }
 
   /** Returns the members as this server knows them, including uncommitted changes. */
@@ -107,30 +111,32 @@ export class Members {
   /** Lists the members once the leader's configuration is committed, since until then it may be truncated (R21). */
   listCommitted(requester: MembersRequester): void {
     this.#listers.push(requester);
-    this.#tellListers();
+    this.#answerListers();
   }
 
   /** Handles a command that the core refused. Returns false if the command did not come from this class. */
   refused({ command, reason }: Refusal): boolean {
-    const asked = this.#underWay;
-    if (asked === null) return false;
-    if (command === "transferLeadership" && asked.doing === "transfer") this.#notTransferred(asked, reason);
-    else if (command !== "transferLeadership" && asked.doing === "change") this.#notChanged(asked, reason);
+    const request = this.#active;
+    if (request === null) return false;
+    if (command === "transferLeadership" && request.doing === "transfer")
+      this.#notTransferred(request, reason);
+    else if (command !== "transferLeadership" && request.doing === "change")
+      this.#notChanged(request, reason);
     else return false;
     return true;
   }
 
   /** Called when a configuration entry has been appended to the log. */
   appended(index: LogIndex, term: Term): void {
-    const asked = this.#underWay;
-    if (asked?.doing === "change") asked.entry ??= { index, term };
+    const request = this.#active;
+    if (request?.doing === "change") request.entry ??= { index, term };
   }
 
   /** Must be called at the end of every turn of the group's loop. */
   observe(): void {
     const { onConfiguration, raft } = this.#options;
     // Lists are answered first, because `#settle` may start the next change.
-    this.#tellListers();
+    this.#answerListers();
     this.#settle();
     const { configuration, configurationIndex } = raft;
     const isCommitted = this.#isCommitted;
@@ -141,21 +147,22 @@ export class Members {
 
   tick(nowMs: number): void {
     this.#expire(nowMs);
-    if (nowMs < this.#nextLookMs) return;
-    this.#nextLookMs = nowMs + LOOK_MS;
-    if (this.#options.raft.isLeader && this.#underWay === null && this.#queue.length === 0) this.#ownWish();
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + CHECK_MS;
+    if (this.#options.raft.isLeader && this.#active === null && this.#queue.length === 0)
+      this.#queueAutomaticChange();
     this.#next();
   }
 
   /** Fails all requests when the server stops. */
   abandon(): void {
     const queue = this.#queue;
-    const asked = this.#underWay;
+    const request = this.#active;
     this.#queue = [];
-    this.#underWay = null;
+    this.#active = null;
     for (const { requester } of queue) requester?.refused(STOPPING);
     for (const requester of this.#listers.splice(0)) requester.refused(STOPPING);
-    asked?.requester?.refused(asked.entry === null ? STOPPING : OUTCOME_UNKNOWN);
+    request?.requester?.refused(request.entry === null ? STOPPING : OUTCOME_UNKNOWN);
   }
 
   /** Whether the current configuration is committed. */
@@ -164,7 +171,7 @@ export class Members {
     return raft.configurationIndex <= raft.commitIndex;
   }
 
-  #tellListers(): void {
+  #answerListers(): void {
     if (this.#listers.length === 0) return;
     const { leader, raft } = this.#options;
     if (raft.isLeader && !this.#isCommitted) return;
@@ -182,165 +189,165 @@ export class Members {
     });
   }
 
-  #ask(asked: Asked): void {
-    this.#queue.push(asked);
+  #enqueue(request: QueuedRequest): void {
+    this.#queue.push(request);
     this.#next();
   }
 
   #next(): void {
-    while (this.#underWay === null) {
-      const [asked] = this.#queue;
-      if (asked === undefined) return;
+    while (this.#active === null) {
+      const [request] = this.#queue;
+      if (request === undefined) return;
       // A retried change would look complete in an uncommitted configuration, which may still be truncated (C8).
-      if (asked.wish.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
+      if (request.operation.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
       this.#queue.shift();
-      this.#begin(asked);
+      this.#begin(request);
     }
   }
 
-  #begin(asked: Asked): void {
+  #begin(request: QueuedRequest): void {
     const { leader, raft } = this.#options;
-    const { requester, wish } = asked;
+    const { requester, operation } = request;
     if (!raft.isLeader) {
       requester?.refused(notLeader(leader()));
       return;
     }
-    if (wish.kind === "transfer") {
-      this.#beginTransfer(asked, wish.to);
+    if (operation.kind === "transfer") {
+      this.#beginTransfer(request, operation.to);
       return;
     }
-    if (wish.kind === "leases") {
-      this.#beginLeases(asked, wish);
+    if (operation.kind === "leases") {
+      this.#beginLeases(request, operation);
       return;
     }
     const view = this.#view();
-    const plan = planOf(wish, view);
+    const plan = planOf(operation, view);
     if (plan.kind === "refused") requester?.refused(plan.refusal);
-    else if (plan.kind === "done") this.#done(asked);
-    else if (plan.kind === "change") this.#beginChange(asked, plan.change);
-    else if (asked.alone) this.#beginChange(asked, removalOf(view.own, view));
-    else this.#stepTransfer(asked, null);
+    else if (plan.kind === "done") this.#done(request);
+    else if (plan.kind === "change") this.#beginChange(request, plan.change);
+    else if (request.removesItself) this.#beginChange(request, removalOf(view.own, view));
+    else this.#stepTransfer(request, null);
   }
 
-  #beginChange(asked: Asked, change: MembershipChange): void {
-    this.#underWay = { ...asked, doing: "change", entry: null };
+  #beginChange(request: QueuedRequest, change: MembershipChange): void {
+    this.#active = { ...request, doing: "change", entry: null };
     this.#options.step({ kind: "changeMembership", change });
   }
 
-  #beginLeases(asked: Asked, { lease }: LeasesWish): void {
+  #beginLeases(request: QueuedRequest, { lease }: LeasesChange): void {
     const { formatOfAll, logFormat, raft, step } = this.#options;
     const isOn = isSameLease(lease, raft.configuration.lease ?? null);
     const refusal = lease === null ? null : leasesRefusal({ inForce: logFormat(), ofAll: formatOfAll() });
-    if (isOn) this.#done(asked);
-    else if (refusal !== null) asked.requester?.refused(refusal);
+    if (isOn) this.#done(request);
+    else if (refusal !== null) request.requester?.refused(refusal);
     else {
-      this.#underWay = { ...asked, doing: "change", entry: null };
+      this.#active = { ...request, doing: "change", entry: null };
       step({ kind: "changeLease", lease });
     }
   }
 
-  #beginTransfer(asked: Asked, name: string | null): void {
+  #beginTransfer(request: QueuedRequest, name: string | null): void {
     const view = this.#view();
     const { configuration, directory, own } = view;
     if (name === null) {
-      this.#stepTransfer(asked, null);
+      this.#stepTransfer(request, null);
       return;
     }
     const entry = directory.members.find((member) => member.name === name);
     if (entry === undefined) {
       const names = directory.members.map((member) => member.name).join(", ");
-      asked.requester?.refused({
+      request.requester?.refused({
         code: "MEMBER_NOT_FOUND",
         message: `there is no member "${name}": there are ${names}`,
       });
     } else if (entry.id === own) {
-      this.#done(asked);
+      this.#done(request);
     } else if (entry.id === null || !configuration.voters.includes(entry.id) || entry.witness) {
       const why = entry.witness ? "is a witness" : "has no vote";
-      asked.requester?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
+      request.requester?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
     } else if (!view.isAlive(entry.id)) {
       // A transfer that cannot succeed would block all writes for an election timeout (R20).
-      asked.requester?.refused({
+      request.requester?.refused({
         code: "TRANSFER_FAILED",
         message: `${name} cannot lead: it does not answer`,
       });
     } else {
-      this.#stepTransfer(asked, entry.id);
+      this.#stepTransfer(request, entry.id);
     }
   }
 
-  #stepTransfer(asked: Asked, to: ServerId | null): void {
-    this.#underWay = { ...asked, doing: "transfer", entry: null };
+  #stepTransfer(request: QueuedRequest, to: ServerId | null): void {
+    this.#active = { ...request, doing: "transfer", entry: null };
     this.#options.step({ kind: "transferLeadership", to });
   }
 
   /** Answers the request in progress if it has finished. */
   #settle(): void {
     const { leader, raft } = this.#options;
-    const asked = this.#underWay;
-    if (asked === null) return;
-    if (asked.doing === "transfer") {
+    const request = this.#active;
+    if (request === null) return;
+    if (request.doing === "transfer") {
       // The reply names the new leader, so it waits until one is known.
       if (raft.isLeader || leader() === null) return;
-      this.#underWay = null;
-      if (asked.wish.kind === "transfer") this.#done(asked);
-      else asked.requester?.refused(notLeader(leader()));
-    } else if (asked.entry !== null && asked.entry.index <= raft.commitIndex) {
-      const standing = raft.termAt(asked.entry.index);
-      this.#underWay = null;
-      if (standing === asked.entry.term) this.#done(asked);
+      this.#active = null;
+      if (request.operation.kind === "transfer") this.#done(request);
+      else request.requester?.refused(notLeader(leader()));
+    } else if (request.entry !== null && request.entry.index <= raft.commitIndex) {
+      const committedTerm = raft.termAt(request.entry.index);
+      this.#active = null;
+      if (committedTerm === request.entry.term) this.#done(request);
       // Another leader's entry proves that the change failed. If a snapshot covers the index, the outcome is unknown
       // (C1).
-      else asked.requester?.refused(standing === null ? OUTCOME_UNKNOWN : notLeader(leader()));
+      else request.requester?.refused(committedTerm === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
-      this.#underWay = null;
-      asked.requester?.refused(asked.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
+      this.#active = null;
+      request.requester?.refused(request.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
     }
-    if (this.#underWay === null) this.#next();
+    if (this.#active === null) this.#next();
   }
 
-  #done({ requester }: Asked): void {
+  #done({ requester }: QueuedRequest): void {
     requester?.done(this.#options.leader(), this.list());
   }
 
-  #notChanged(asked: UnderWay, reason: MembershipRefusal | TransferRefusal): void {
-    this.#underWay = null;
+  #notChanged(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
+    this.#active = null;
     switch (reason) {
       case "changeInFlight":
       case "termNotCommitted":
         // The next `tick` retries the request.
-        this.#queue.unshift(asked);
+        this.#queue.unshift(request);
         break;
       case "notCaughtUp":
-        asked.requester?.refused({
+        request.requester?.refused({
           code: "MEMBER_LAGS",
           message: "the learner lacks too many entries (R22)",
         });
         break;
       case "noDataVoter":
-        asked.requester?.refused({
+        request.requester?.refused({
           code: "QUORUM_AT_RISK",
           message: "the last voter with data cannot be removed",
         });
         break;
       default:
-        asked.requester?.refused(notLeader(this.#options.leader()));
+        request.requester?.refused(notLeader(this.#options.leader()));
     }
   }
 
-  #notTransferred(asked: UnderWay, reason: MembershipRefusal | TransferRefusal): void {
-    this.#underWay = null;
+  #notTransferred(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
+    this.#active = null;
     if (reason === "notLeader" || reason === "noLeader") {
-      asked.requester?.refused(notLeader(this.#options.leader()));
-    } else if (asked.wish.kind !== "transfer") {
-      this.#queue.unshift({ ...asked, alone: true });
+      request.requester?.refused(notLeader(this.#options.leader()));
+    } else if (request.operation.kind !== "transfer") {
+      this.#queue.unshift({ ...request, removesItself: true });
     } else {
       const why = {
         expired: "it did not take over within an election timeout",
         inProgress: "another transfer is under way",
         noTarget: "no other voter with data is there",
       }[reason as Exclude<TransferRefusal, "notLeader" | "noLeader">];
-      asked.requester?.refused({
+      request.requester?.refused({
         code: "TRANSFER_FAILED",
         message: `leadership was not handed over: ${why}`,
       });
@@ -352,32 +359,34 @@ export class Members {
       if (requester.expiresAtMs > nowMs) this.#listers.push(requester);
       else requester.refused(unavailable("a change of the members is not committed yet"));
     }
-    const isLate = ({ requester }: Asked): boolean => requester !== null && requester.expiresAtMs <= nowMs;
+    const isLate = ({ requester }: QueuedRequest): boolean =>
+      requester !== null && requester.expiresAtMs <= nowMs;
     const late = this.#queue.filter(isLate);
-    if (late.length > 0) this.#queue = this.#queue.filter((asked) => !isLate(asked));
+    if (late.length > 0) this.#queue = this.#queue.filter((request) => !isLate(request));
     for (const { requester } of late)
       requester?.refused(unavailable("another change of the members is under way"));
-    const asked = this.#underWay;
-    if (asked === null || !isLate(asked)) return;
-    this.#underWay = null;
+    const request = this.#active;
+    if (request === null || !isLate(request)) return;
+    this.#active = null;
     // The outcome of a change is unknown even without `entry`, which is only set in the turn after the append.
-    asked.requester?.refused(
-      asked.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
+    request.requester?.refused(
+      request.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );
   }
 
   /** Queues the next automatic binding or promotion. One that is not possible yet is retried at a later check. */
-  #ownWish(): void {
+  #queueAutomaticChange(): void {
     const view = this.#view();
-    this.#learners.look(view);
+    this.#learners.check(view);
     for (const { id, name, willVote } of view.directory.members) {
       // This is checked every time, because an earlier binding may have been truncated (R21).
       const answered = id === null ? this.#options.places.answered(name) : null;
-      const binding: Wish | null = answered === null ? null : { kind: "bind", name, ...answered };
+      const binding: Operation | null = answered === null ? null : { kind: "bind", name, ...answered };
       const isReady = id !== null && willVote && this.#learners.keepsUp(id);
-      const wish: Wish | null = binding ?? (isReady ? { kind: "promote", name, force: false } : null);
-      if (wish === null || planOf(wish, view).kind !== "change") continue;
-      this.#queue.push({ wish, requester: null, alone: false });
+      const operation: Operation | null =
+        binding ?? (isReady ? { kind: "promote", name, force: false } : null);
+      if (operation === null || planOf(operation, view).kind !== "change") continue;
+      this.#queue.push({ operation, requester: null, removesItself: false });
       return;
     }
   }

@@ -17,7 +17,7 @@ export interface Answered {
 }
 
 /** The members' addresses and versions, as learned from handshakes. */
-export interface Places {
+export interface KnownMembers {
   /** Returns the founding members, for configurations that have no directory. */
   entries(): readonly MemberEntry[];
   /** Returns the client address that a member last advertised. */
@@ -45,13 +45,13 @@ export interface MembersView {
   /** Whether the server is known to support the current log format. */
   understands(id: ServerId): boolean;
   lagOf(id: ServerId): number;
-  /** See `Places.runsAt`. */
+  /** See `KnownMembers.runsAt`. */
   runsAt(id: ServerId): string | null;
 }
 
 export function viewOf(
   status: RaftStatus,
-  places: Places,
+  places: KnownMembers,
   { lagMax, understands }: Pick<MembersView, "lagMax" | "understands">,
 ): MembersView {
   const { configuration, id: own, lastIndex, progress, role } = status;
@@ -72,7 +72,7 @@ export function viewOf(
 }
 
 /** Returns the configuration's directory, updated with the client addresses that members have advertised since. */
-function directoryOf({ directory }: Configuration, places: Places): MemberDirectory {
+function directoryOf({ directory }: Configuration, places: KnownMembers): MemberDirectory {
   const { members, removed } = directory ?? { members: places.entries(), removed: [] };
   return {
     members: members.map((entry) => ({

@@ -4,9 +4,9 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 
 /** How long a notice is delayed when appends are sent at least this often. */
-const OFTEN_MS = 10;
+const BUSY_DELAY_MS = 10;
 /** How long a notice is delayed when appends are less frequent. */
-const SELDOM_MS = 1;
+const IDLE_DELAY_MS = 1;
 
 /**
  * Delays commit notices, because the next append usually carries the same commit index. Under load this saves each
@@ -18,7 +18,7 @@ const SELDOM_MS = 1;
 export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
   readonly #held = new Map<ServerId, CommitNotice>();
-  #isTimed = false;
+  #isTimerSet = false;
   /** The time of the last append with entries, and the interval between it and the previous one. */
   #sentAtMs = 0;
   #intervalMs = Infinity;
@@ -49,9 +49,9 @@ export class CommitNotices {
       leaving.push(message);
       this.#sent(message);
     }
-    if (this.#held.size > 0 && !this.#isTimed) {
-      this.#isTimed = true;
-      setTimeout(() => this.#fire(), this.#intervalMs < OFTEN_MS ? OFTEN_MS : SELDOM_MS);
+    if (this.#held.size > 0 && !this.#isTimerSet) {
+      this.#isTimerSet = true;
+      setTimeout(() => this.#fire(), this.#intervalMs < BUSY_DELAY_MS ? BUSY_DELAY_MS : IDLE_DELAY_MS);
     }
     return leaving;
   }
@@ -60,13 +60,13 @@ export class CommitNotices {
     if (message.kind !== "appendRequest" || message.entries.from === message.entries.to) return;
     const nowMs = performance.now();
     // The same entries are sent to every follower, and those appends count as one.
-    if (nowMs - this.#sentAtMs < SELDOM_MS / 2) return;
+    if (nowMs - this.#sentAtMs < IDLE_DELAY_MS / 2) return;
     this.#intervalMs = nowMs - this.#sentAtMs;
     this.#sentAtMs = nowMs;
   }
 
   #fire(): void {
-    this.#isTimed = false;
+    this.#isTimerSet = false;
     const notices = [...this.#held.values()];
     this.#held.clear();
     if (notices.length > 0) this.#emit(notices);

@@ -3,9 +3,9 @@ import type { LogIndex, ServerId } from "raft-ts";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 /** The interval at which held appends are checked. */
-const LOOK_MS = 5;
+const CHECK_MS = 5;
 /** The resolution of timers. */
-const EXACT_TO_MS = 1;
+const TIMER_RESOLUTION_MS = 1;
 /** The most bytes that are held for one member. */
 const HELD_BYTES_MAX = 256 * 1024;
 const NOTHING: readonly WirePeerMessage[] = [];
@@ -34,7 +34,7 @@ export interface HeldAppendsOptions {
 export class HeldAppends {
   readonly #options: HeldAppendsOptions;
   readonly #held = new Map<ServerId, Held>();
-  #isTimed = false;
+  #isTimerSet = false;
 
   constructor(options: HeldAppendsOptions) {
     this.#options = options;
@@ -57,7 +57,7 @@ export class HeldAppends {
     }
     held.wire.push(...wire);
     held.bytes += bytes;
-    this.#lookLater();
+    this.#scheduleCheck();
     return true;
   }
 
@@ -69,21 +69,21 @@ export class HeldAppends {
     return held.wire;
   }
 
-  #lookLater(): void {
-    if (this.#isTimed) return;
-    this.#isTimed = true;
-    setTimeout(() => this.#look(), Math.min(LOOK_MS, this.#options.maxMs));
+  #scheduleCheck(): void {
+    if (this.#isTimerSet) return;
+    this.#isTimerSet = true;
+    setTimeout(() => this.#releaseDue(), Math.min(CHECK_MS, this.#options.maxMs));
   }
 
-  #look(): void {
-    this.#isTimed = false;
+  #releaseDue(): void {
+    this.#isTimerSet = false;
     const { commitIndex, maxMs, release } = this.#options;
     const committed = commitIndex();
-    const nowMs = performance.now() + EXACT_TO_MS;
+    const nowMs = performance.now() + TIMER_RESOLUTION_MS;
     for (const [peer, { firstIndex, sinceMs }] of this.#held) {
-      const isLate = committed < firstIndex && nowMs - sinceMs >= LOOK_MS;
+      const isLate = committed < firstIndex && nowMs - sinceMs >= CHECK_MS;
       if (isLate || nowMs - sinceMs >= maxMs) release(peer);
     }
-    if (this.#held.size > 0) this.#lookLater();
+    if (this.#held.size > 0) this.#scheduleCheck();
   }
 }

@@ -34,7 +34,7 @@ interface Batch {
   /** The index of the last entry in the batch. */
   lastIndex: LogIndex;
   /** Whether every message in the batch may be delayed. */
-  isPatient: boolean;
+  mayWait: boolean;
 }
 
 /** Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5). */
@@ -72,12 +72,13 @@ export class Outgoing {
 
   /** Sends the messages in order, except that commit notices may be delayed or dropped. */
   send(messages: readonly Message[]): void {
-    const leaving = this.#waiting === 0 ? messages : messages.filter((message) => !this.#isVain(message));
+    const leaving =
+      this.#waiting === 0 ? messages : messages.filter((message) => !this.#wouldOvertake(message));
     this.#send(this.#notices.sift(leaving));
   }
 
   /** An empty append would overtake queued ones. It is dropped here, before it can replace a held commit notice. */
-  #isVain(message: Message): boolean {
+  #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
     return this.#waitingFor(message.to) > 0;
   }
@@ -97,8 +98,8 @@ export class Outgoing {
       const key = `${lane}/${peer}`;
       let batch = batches.get(key);
       if (batch === undefined) {
-        const isPatient = spare.has(peer) || this.#held.has(peer);
-        batch = { peer, lane, wire: [], bytes: 0, lastIndex: logIndex(0), isPatient };
+        const mayWait = spare.has(peer) || this.#held.has(peer);
+        batch = { peer, lane, wire: [], bytes: 0, lastIndex: logIndex(0), mayWait };
         batches.set(key, batch);
       }
       const bytes = ready.kind === "appendRequest" ? ready.entries.length : 0;
@@ -111,16 +112,16 @@ export class Outgoing {
       batch.wire.push(peerMessageToWire(ready));
       batch.bytes += bytes;
       if (message.kind === "appendRequest") batch.lastIndex = logIndex(message.entries.to - 1);
-      if (bytes > 0 ? !spare.has(peer) : !isPatient(ready)) batch.isPatient = false;
+      if (bytes > 0 ? !spare.has(peer) : !mayWait(ready)) batch.mayWait = false;
     }
-    for (const batch of batches.values()) this.#leave(batch);
+    for (const batch of batches.values()) this.#sendOrHold(batch);
     this.#last = null;
   }
 
-  #leave({ peer, lane, wire, bytes, lastIndex, isPatient }: Batch): void {
-    if (lane === "bulk" && isPatient && this.#held.hold(peer, wire, bytes, lastIndex)) return;
+  #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
+    if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
     // A control message other than a heartbeat may depend on the held entries, so they are sent first.
-    if (lane === "control" && !isPatient) this.#release(peer);
+    if (lane === "control" && !mayWait) this.#release(peer);
     this.#emit(peer, lane, wire);
   }
 
@@ -223,7 +224,7 @@ function adjacent(frames: readonly Frame[]): Buffer | null {
 }
 
 /** Whether the message may be delayed, or sent while earlier appends are still held. */
-function isPatient({ kind }: PeerMessage): boolean {
+function mayWait({ kind }: PeerMessage): boolean {
   return kind === "appendRequest" || kind === "commitNotice" || kind === "heartbeatRequest";
 }
 

@@ -3,7 +3,7 @@ import { performance } from "@raftkv/protocol/timers";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
 /** If appends are further apart than this, delaying one would not merge it with the next. */
-const OFTEN_MS = 10;
+const APPEND_GAP_MS_MAX = 10;
 /** A follower that served a linearizable read within this time gets entries at once, since it may read again. */
 const READERS_MS = 1_000;
 
@@ -39,7 +39,7 @@ export class QuickFollowers {
 
   /** Records that `follower` acknowledged the log up to `matchIndex` in `term`. */
   acked(follower: ServerId, matchIndex: LogIndex, term: Term): void {
-    this.#look();
+    this.#syncConfiguration();
     if (term !== this.#term) {
       // Entries that were acknowledged in another term may have been truncated since.
       this.#term = term;
@@ -53,8 +53,9 @@ export class QuickFollowers {
       return;
     }
     let last = 0;
-    for (let at = 1; at < this.#quick.length; at += 1) if (this.#of(at) < this.#of(last)) last = at;
-    if (this.#of(last) < matchIndex) this.#quick[last] = follower;
+    for (let at = 1; at < this.#quick.length; at += 1)
+      if (this.#matchIndexAt(at) < this.#matchIndexAt(last)) last = at;
+    if (this.#matchIndexAt(last) < matchIndex) this.#quick[last] = follower;
   }
 
   /** Records that `follower` has requested a read index. */
@@ -64,13 +65,13 @@ export class QuickFollowers {
 
   /** Returns the followers whose appends may be delayed because every quick follower is being sent the same entries. */
   spareAmong(messages: readonly Message[]): ReadonlySet<ServerId> {
-    this.#look();
+    this.#syncConfiguration();
     if (this.#quick.length < this.#needed) return NOBODY;
     const appends = messages.filter(hasEntries);
     const first = appends.find(({ to }) => to === this.#quick[0]);
     if (first === undefined || first.term !== this.#term) return NOBODY;
     const nowMs = this.#nowMs();
-    const isSeldom = nowMs - this.#appendedAtMs > OFTEN_MS;
+    const isSeldom = nowMs - this.#appendedAtMs > APPEND_GAP_MS_MAX;
     this.#appendedAtMs = nowMs;
     if (isSeldom || appends.length <= this.#needed) return NOBODY;
     const same = new Set<ServerId>();
@@ -82,12 +83,12 @@ export class QuickFollowers {
     return same;
   }
 
-  #of(at: number): number {
+  #matchIndexAt(at: number): number {
     const follower = this.#quick[at];
     return follower === undefined ? 0 : (this.#matched.get(follower) ?? 0);
   }
 
-  #look(): void {
+  #syncConfiguration(): void {
     const configuration = this.#options.configuration();
     if (configuration === this.#configuration) return;
     this.#configuration = configuration;

@@ -6,11 +6,11 @@ import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@ra
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
 /**
- * When no client is waiting, entries are collected until there are this many or `TOGETHER_MS` has passed. Small batches
+ * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small batches
  * cost about 50% more per entry, because the CPU caches are cold for each.
  */
-const TOGETHER_ENTRIES = 128;
-const TOGETHER_MS = 25;
+const LAZY_BATCH_ENTRIES = 128;
+const LAZY_BATCH_MS = 25;
 /** Small entries can have large results, so a batch also ends when its results reach this size (C7). */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -84,9 +84,9 @@ export class Applier implements Applies {
 
   add(range: IndexRange): void {
     this.#commitIndex = logIndex(range.to - 1);
-    const isEnough = this.#commitIndex - this.#appliedIndex >= TOGETHER_ENTRIES;
+    const isEnough = this.#commitIndex - this.#appliedIndex >= LAZY_BATCH_ENTRIES;
     if (isEnough || this.#options.isAwaited()) this.#start();
-    else this.#timer ??= setTimeout(() => this.#start(), TOGETHER_MS);
+    else this.#timer ??= setTimeout(() => this.#start(), LAZY_BATCH_MS);
   }
 
   hurry(): void {

@@ -88,7 +88,7 @@ export class HashChecks {
   #comparedIndex = logIndex(0);
   #compared = 0;
   /** A mismatch between replicas for which no hash has a majority. */
-  #tie: { readonly told: string; readonly hashes: ReadonlyMap<ServerId, string> } | null = null;
+  #tie: { readonly message: string; readonly hashes: ReadonlyMap<ServerId, string> } | null = null;
   #stopped = false;
 
   constructor(options: HashChecksOptions) {
@@ -115,7 +115,7 @@ export class HashChecks {
       comparedIndex: this.#comparedIndex,
       compared: this.#compared,
       differing: names,
-      alarm: isOpen ? (this.#tie?.told ?? null) : differ,
+      alarm: isOpen ? (this.#tie?.message ?? null) : differ,
     };
   }
 
@@ -162,8 +162,8 @@ export class HashChecks {
     if (this.#stopped || !this.#reports.add(index, from, hash)) return;
     const own = this.#reports.at(index).get(this.#options.self);
     if (own === undefined) return;
-    if (asks) this.#tell([from], index, own, false);
-    this.#judge(index);
+    if (asks) this.#sendHash([from], index, own, false);
+    this.#compare(index);
   }
 
   tick(nowMs: number): void {
@@ -172,7 +172,7 @@ export class HashChecks {
     const known = this.#reports.at(own.index);
     const missing = this.#others().filter((server) => !known.has(server));
     this.#askedMs = nowMs;
-    this.#tell(missing, own.index, own.hash, true);
+    this.#sendHash(missing, own.index, own.hash, true);
   }
 
   stop(): void {
@@ -184,7 +184,7 @@ export class HashChecks {
     const { hash = null, index = logIndex(0) } = this.#own ?? {};
     if (hash === null) return;
     for (let times = 0; times < FAREWELLS; times += 1) {
-      this.#tell(this.#others(), index, hash, false);
+      this.#sendHash(this.#others(), index, hash, false);
       await pause(FAREWELL_MS, { ref: false });
     }
   }
@@ -216,8 +216,8 @@ export class HashChecks {
     this.#lastMs = performance.now();
     this.#reports.add(own.index, this.#options.self, own.hash);
     this.#askedMs = performance.now();
-    this.#tell(this.#others(), own.index, own.hash, true);
-    this.#judge(own.index);
+    this.#sendHash(this.#others(), own.index, own.hash, true);
+    this.#compare(own.index);
   }
 
   #pace(): (tookMs: number) => Promise<void> {
@@ -244,13 +244,13 @@ export class HashChecks {
     this.#options.onFailed(error);
   }
 
-  #tell(peers: readonly ServerId[], index: LogIndex, hash: string, asks: boolean): void {
+  #sendHash(peers: readonly ServerId[], index: LogIndex, hash: string, asks: boolean): void {
     const { group, send, version } = this.#options;
     const bytes = encodeStateHash({ group, index, hash, asks, version });
     for (const peer of peers) send(peer, bytes);
   }
 
-  #judge(index: LogIndex): void {
+  #compare(index: LogIndex): void {
     const { configuration, logger, nameOf, onDiffers, self } = this.#options;
     const known = this.#reports.at(index);
     const found = known.get(self);
@@ -261,13 +261,13 @@ export class HashChecks {
     if (verdict.kind === "open" || (verdict.kind === "tie" && latest === null)) return;
     const where = latest?.where ?? "";
     if (verdict.kind === "tie") {
-      const told = [...known]
+      const message = [...known]
         .map(([server, hash]) => `${nameOf(server)} ${hash.slice(0, 16)}`)
         .sort()
         .join(", ");
-      const tie = `replicas differ at index ${index}${where}, and no majority says yet which is right: ${told}`;
-      if (tie !== this.#tie?.told) logger.error({ index }, tie);
-      this.#tie = { told: tie, hashes: new Map(known) };
+      const tie = `replicas differ at index ${index}${where}, and no majority says yet which is right: ${message}`;
+      if (tie !== this.#tie?.message) logger.error({ index }, tie);
+      this.#tie = { message: tie, hashes: new Map(known) };
       return;
     }
     const right = verdict.hash;

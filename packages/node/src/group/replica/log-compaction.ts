@@ -53,7 +53,7 @@ export class LogCompaction {
       await this.#makeRoom();
       return;
     }
-    this.#warnOfVainSnapshots(index);
+    this.#warnOfWastedSnapshots(index);
     const base = raft.baseAt(index);
     if (base === null) return;
     const sparesMax = hasSpare() ? policy.walSpareSegments : 0;
@@ -77,12 +77,12 @@ export class LogCompaction {
 
   #limit(checkpoint: LogIndex): LogIndex {
     const { hasSpare, isWitness, policy, raft } = this.#options;
-    const tail = Math.max(checkpoint - policy.logKeepEntries, this.#behindTail(policy.logKeepBytes));
+    const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(policy.logKeepBytes));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
     if (isWitness) return logIndex(Math.min(checkpoint, tail, dataDurableIndex));
-    const behindActive = this.#behindTail(policy.logKeepActiveBytes);
+    const behindActive = this.#beforeTail(policy.logKeepActiveBytes);
     const behindSnapshot = hasSpare()
-      ? Math.min(behindActive, this.#behindTail(policy.logKeepSnapshotBytes))
+      ? Math.min(behindActive, this.#beforeTail(policy.logKeepSnapshotBytes))
       : behindActive;
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
@@ -92,7 +92,7 @@ export class LogCompaction {
   }
 
   /** Warns if compacting to `index` forces another snapshot on a member. This happens at most once per snapshot. */
-  #warnOfVainSnapshots(index: LogIndex): void {
+  #warnOfWastedSnapshots(index: LogIndex): void {
     const { logger, raft } = this.#options;
     const { base, progress } = raft.status();
     for (const member of progress) {
@@ -115,7 +115,7 @@ export class LogCompaction {
   }
 
   /** Returns the last index before the longest log tail that fits in `bytes` bytes. */
-  #behindTail(bytes: number): number {
+  #beforeTail(bytes: number): number {
     const { group, log } = this.#options;
     return log.tailStart(group, bytes) - 1;
   }

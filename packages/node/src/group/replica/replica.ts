@@ -107,12 +107,12 @@ export class Replica {
 
   async checkpoint(whenDurable: WhenDurable): Promise<LogIndex> {
     await this.#exchanging;
-    return logIndex((await this.#whole().checkpoint(whenDurable)).index);
+    return logIndex((await this.#intactStore().checkpoint(whenDurable)).index);
   }
 
   async openSnapshot(): Promise<SnapshotReader> {
     await this.#exchanging;
-    return this.#whole().openSnapshot();
+    return this.#intactStore().openSnapshot();
   }
 
   /** Fails the store because of damage that was detected outside it. */
@@ -139,7 +139,7 @@ export class Replica {
     this.#damage = store.damage;
   }
 
-  #whole(): Store {
+  #intactStore(): Store {
     if (this.#damage !== null) throw this.#damage;
     invariant(this.#live !== null, "only a damaged store is not opened");
     return this.#live.store;

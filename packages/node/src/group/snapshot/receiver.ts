@@ -60,9 +60,9 @@ export class SnapshotReceiver {
   #wanted: Wanted | null = null;
   #incoming: Incoming | null = null;
   /** The complete snapshot, until it is installed or discarded. */
-  #whole: Incoming | null = null;
+  #complete: Incoming | null = null;
   /** Set during an installation and after a cancelled one. The files must stay, as the log may refer to them (S10). */
-  #isLeft = false;
+  #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
   #fetchedMs = 0;
   /** No fetch is sent before this time. */
@@ -85,7 +85,7 @@ export class SnapshotReceiver {
 
   /** The base of a complete snapshot that this node requested for healing and has not installed yet, or null. */
   get given(): LogBase | null {
-    return this.#whole?.wanted.term === ASKED ? this.#whole.base : null;
+    return this.#complete?.wanted.term === ASKED ? this.#complete.base : null;
   }
 
   /** Whether chunks are queued for the disk or being written. */
@@ -96,7 +96,7 @@ export class SnapshotReceiver {
   /** Starts fetching a snapshot, and drops the partial data of any other. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
-    if (this.given !== null) this.#whole = null;
+    if (this.given !== null) this.#complete = null;
     const incoming = this.#incoming;
     const { from, term, base } = wanted;
     // A stream from the same sender continues if its index is high enough.
@@ -110,9 +110,9 @@ export class SnapshotReceiver {
   discard(): void {
     this.#wanted = null;
     this.#drop();
-    this.#whole = null;
+    this.#complete = null;
     void this.#queue(async () => {
-      if (!this.#isLeft) await discardSnapshot(this.#options.directory);
+      if (!this.#mustKeepFiles) await discardSnapshot(this.#options.directory);
     });
   }
 
@@ -139,12 +139,12 @@ export class SnapshotReceiver {
    */
   install(install: () => Promise<boolean>): Promise<boolean> {
     this.#wanted = null;
-    const whole = this.#whole;
-    this.#whole = null;
+    const whole = this.#complete;
+    this.#complete = null;
     return this.#queue(async () => {
-      this.#isLeft = true;
+      this.#mustKeepFiles = true;
       if (!(await install())) return false;
-      this.#isLeft = false;
+      this.#mustKeepFiles = false;
       this.#received += 1;
       if (whole === null) return true;
       const { transfer, wanted } = whole;
@@ -236,7 +236,7 @@ export class SnapshotReceiver {
     }
     this.#incoming = null;
     this.#wanted = null;
-    this.#whole = incoming;
+    this.#complete = incoming;
     const { wanted, base } = incoming;
     this.#options.onReceived({ from: wanted.from, term: wanted.term, base });
   }
@@ -247,7 +247,7 @@ export class SnapshotReceiver {
     incoming.unfinished += 1;
     void this.#queue(async () => {
       incoming.queued -= 1;
-      if (this.#incoming !== incoming || this.#isLeft) return;
+      if (this.#incoming !== incoming || this.#mustKeepFiles) return;
       try {
         await step();
       } catch (error) {

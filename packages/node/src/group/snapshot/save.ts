@@ -8,7 +8,7 @@ import { clearInterval, delay as pause, performance, setInterval } from "@raftkv
 import type { Bandwidth } from "./bandwidth.js";
 
 /** The number of progress checks per idle timeout. */
-const LOOKS = 4;
+const CHECKS = 4;
 
 export interface SaveOptions {
   readonly about: SnapshotAbout;
@@ -55,15 +55,15 @@ class Receiver {
   readonly #connection: Socket;
   readonly #idleMs: number;
   readonly #gone = new AbortController();
-  readonly #leave = (): void => this.#gone.abort();
+  readonly #abort = (): void => this.#gone.abort();
 
   constructor(response: ServerResponse, idleMs: number) {
     this.#response = response;
     this.#connection = response.req.socket;
     this.#idleMs = idleMs;
-    response.once("close", this.#leave);
-    this.#connection.once("close", this.#leave);
-    if (this.#connection.destroyed) this.#leave();
+    response.once("close", this.#abort);
+    this.#connection.once("close", this.#abort);
+    if (this.#connection.destroyed) this.#abort();
   }
 
   get isGone(): boolean {
@@ -75,28 +75,28 @@ class Receiver {
     // A large value is a single write that may outlast the timeout, so progress is measured on the socket.
     const progress = new LinkProgress();
     // Checks are counted instead of time, so that a pause of this process does not time the client out.
-    let idleLooks = 0;
+    let idleChecks = 0;
     let unsentBytes = this.#response.writableLength;
-    const looker = setInterval(() => {
+    const timer = setInterval(() => {
       // Over HTTP/2 the bytes wait for the stream's flow-control window, so progress shows in the response's buffer.
       const hasShrunk = this.#response.writableLength < unsentBytes;
       unsentBytes = this.#response.writableLength;
-      idleLooks = progress.hasMoved(this.#connection) || hasShrunk ? 0 : idleLooks + 1;
-      if (idleLooks < LOOKS) return;
-      this.#leave();
+      idleChecks = progress.hasMoved(this.#connection) || hasShrunk ? 0 : idleChecks + 1;
+      if (idleChecks < CHECKS) return;
+      this.#abort();
       this.#response.destroy();
-    }, this.#idleMs / LOOKS);
+    }, this.#idleMs / CHECKS);
     try {
       await once(this.#response, "drain", { signal: this.#gone.signal });
     } catch (error) {
       if (!this.isGone) throw error;
     } finally {
-      clearInterval(looker);
+      clearInterval(timer);
     }
   }
 
   close(): void {
-    this.#response.off("close", this.#leave);
-    this.#connection.off("close", this.#leave);
+    this.#response.off("close", this.#abort);
+    this.#connection.off("close", this.#abort);
   }
 }

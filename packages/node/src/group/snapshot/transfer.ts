@@ -8,9 +8,9 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 /** The bounds of the retransmission timeout. */
-const PATIENCE_MS = { min: 250, max: 30_000 };
+const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
 /** An acknowledgement shrinks the timeout by at most this factor, because they arrive in bursts after a silence. */
-const PATIENCE_KEPT = 15 / 16;
+const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {
   /** Unique for each stream that the sender opens. */
@@ -38,9 +38,9 @@ export class Transfer {
   /** The time of the last acknowledgement. */
   #heardMs: number;
   /** The time of the last retransmission. */
-  #againMs = 0;
+  #resentMs = 0;
   /** The retransmission timeout, which is about twice the time between acknowledgements. */
-  #patienceMs = PATIENCE_MS.min;
+  #resendTimeoutMs = RESEND_TIMEOUT_MS.min;
 
   constructor(options: TransferOptions) {
     this.#options = options;
@@ -70,7 +70,7 @@ export class Transfer {
   /** Records that the follower has all chunks before `next`. */
   acknowledged(next: number, nowMs: number): void {
     const tookMs = nowMs - this.#heardMs;
-    this.#waitFor(Math.max(2 * tookMs, PATIENCE_KEPT * this.#patienceMs));
+    this.#setResendTimeout(Math.max(2 * tookMs, TIMEOUT_DECAY * this.#resendTimeoutMs));
     this.#heardMs = nowMs;
     this.#advance(next);
   }
@@ -81,9 +81,9 @@ export class Transfer {
    */
   resume(next: number, nowMs: number): void {
     this.#advance(next);
-    if (nowMs - Math.max(this.#heardMs, this.#againMs) < this.#patienceMs) return;
-    this.#againMs = nowMs;
-    this.#waitFor(2 * this.#patienceMs);
+    if (nowMs - Math.max(this.#heardMs, this.#resentMs) < this.#resendTimeoutMs) return;
+    this.#resentMs = nowMs;
+    this.#setResendTimeout(2 * this.#resendTimeoutMs);
     this.#next = this.#acknowledged;
     this.#send();
   }
@@ -100,8 +100,8 @@ export class Transfer {
     this.#send();
   }
 
-  #waitFor(ms: number): void {
-    this.#patienceMs = Math.min(Math.max(ms, PATIENCE_MS.min), PATIENCE_MS.max);
+  #setResendTimeout(ms: number): void {
+    this.#resendTimeoutMs = Math.min(Math.max(ms, RESEND_TIMEOUT_MS.min), RESEND_TIMEOUT_MS.max);
   }
 
   #send(): void {

@@ -147,22 +147,22 @@ export class ClusterClock {
         const reading = this.#readings.get(voter);
         return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
       };
-      if (!voters.some(isWaiting)) this.#settle(voters.some(contradicts) ? null : this.#believedOwnOffset());
+      if (!voters.some(isWaiting)) this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
     } else if (offsetMs !== null || voters.every((voter) => this.#readings.has(voter)))
       this.#settle(offsetMs);
   }
 
   /** Returns the leader's own offset, or null if its clock jumped recently. Suspending the machine is not a jump. */
-  #believedOwnOffset(): number | null {
+  #trustedOwnOffset(): number | null {
     const { monotonicMs, uptimeMs, wallMs } = this.#options;
     const { ownOffsetMs } = this.#round;
     const bootMs = wallMs() - uptimeMs();
-    const isBelieved =
+    const isTrusted =
       Math.abs(ownOffsetMs - (this.#offsetMs ?? ownOffsetMs)) <= CLOCK_TOLERANCE_MS ||
       Math.abs(bootMs - this.#own.bootMs) <= CLOCK_TOLERANCE_MS ||
       monotonicMs() - this.#own.steadySinceMs >= JUMP_WAIT_MS;
-    if (isBelieved) this.#own.bootMs = bootMs;
-    return isBelieved ? ownOffsetMs : null;
+    if (isTrusted) this.#own.bootMs = bootMs;
+    return isTrusted ? ownOffsetMs : null;
   }
 
   #settle(offsetMs: number | null): void {

@@ -25,7 +25,9 @@ export class LeaderCalendar {
 
   /** Whether the calendar in the log matches this leader's, so that writes that depend on the time may be proposed. */
   get isSettled(): boolean {
-    return this.#clock?.isSettled === true && this.#options.logTimeMs() !== null && this.#news() === null;
+    return (
+      this.#clock?.isSettled === true && this.#options.logTimeMs() !== null && this.#calendarUpdate() === null
+    );
   }
 
   /** A message naming the members whose clocks are off. It is always null on a follower. */
@@ -79,10 +81,10 @@ export class LeaderCalendar {
   /** Returns the command to propose now, or null if none is due. */
   due(): Command | null {
     if (this.#resumes && this.isHeld) return { kind: "expiryResume" };
-    return this.#clock?.isSettled === true ? this.#news() : null;
+    return this.#clock?.isSettled === true ? this.#calendarUpdate() : null;
   }
 
-  #news(): Command | null {
+  #calendarUpdate(): Command | null {
     const machine = this.#options.machine();
     const logTimeMs = this.#options.logTimeMs();
     if (machine === null || logTimeMs === null || machine.settings.logFormat < CALENDAR_FORMAT) return null;
@@ -90,7 +92,7 @@ export class LeaderCalendar {
     const offsetMs = this.#clock?.agreedOffsetMs ?? null;
     if (offsetMs === null) return calendar.isCurrent ? { kind: "calendar", originMs: 0 } : null;
     const originMs = Math.max(1, Math.round(offsetMs + this.#options.monotonicMs() - logTimeMs));
-    const isTold = calendar.isCurrent && Math.abs(originMs - calendar.originMs) <= CLOCK_TOLERANCE_MS;
-    return isTold ? null : { kind: "calendar", originMs };
+    const isLogged = calendar.isCurrent && Math.abs(originMs - calendar.originMs) <= CLOCK_TOLERANCE_MS;
+    return isLogged ? null : { kind: "calendar", originMs };
   }
 }

@@ -10,7 +10,7 @@ const CROWD_WRITES = 8;
 /** The log accepts at most 512 MiB at a time, and a single write may take most of that. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 /** The resolution of timers. */
-const EXACT_TO_MS = 1;
+const TIMER_RESOLUTION_MS = 1;
 const TOO_LATE = overloaded("its deadline passed while it waited for others: nothing was done");
 
 /**
@@ -37,7 +37,7 @@ export class ArrivingWrites {
   /** The session of the last batch if all its writes belonged to one pipeline, otherwise 0. */
   #pipelineSession = 0;
   /** The number of writes since the last batch that were forwarded by other members. */
-  #passedOn = 0;
+  #forwarded = 0;
   /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
   #hasCrowdLeft = false;
   /** When writes started waiting for that batch to be answered, or null if none are waiting for it. */
@@ -52,7 +52,7 @@ export class ArrivingWrites {
 
   add(proposal: LogProposal): void {
     this.#waiting.push(proposal);
-    if (proposal.isPassedOn === true) this.#passedOn += 1;
+    if (proposal.isPassedOn === true) this.#forwarded += 1;
   }
 
   /** Notes that the log has started writing entries. A call to `synced` must follow. */
@@ -74,7 +74,7 @@ export class ArrivingWrites {
     // A lone pipeline does not linger, because its client has already batched its writes and no others are expected.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
-    const isCrowd = this.#hasCrowdLeft && this.#passedOn === this.#waiting.length;
+    const isCrowd = this.#hasCrowdLeft && this.#forwarded === this.#waiting.length;
     const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs, isCrowd);
     if (this.#waiting.length === 0) return null;
     const behindMs = isCrowd && unanswered > 0 ? this.#behindCrowdMs(nowMs) : 0;
@@ -87,19 +87,19 @@ export class ArrivingWrites {
     this.#waiting = [];
     this.#heldSinceMs = null;
     this.#behindSinceMs = null;
-    this.#hasCrowdLeft = this.#passedOn >= CROWD_WRITES;
-    this.#passedOn = 0;
+    this.#hasCrowdLeft = this.#forwarded >= CROWD_WRITES;
+    this.#forwarded = 0;
     this.#pipelineSession = pipelineSessionOf(waiting);
     this.#stopTimer();
     this.#linger.leave(waiting.length, nowMs);
     const proposals = waiting.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
     if (proposals.length < waiting.length)
       for (const proposal of waiting) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);
-    return proposals.length === 0 ? null : this.#first(proposals);
+    return proposals.length === 0 ? null : this.#limitToTurn(proposals);
   }
 
   /** Returns as many proposals as the log accepts at a time, and keeps the rest for the next turn. */
-  #first(proposals: readonly LogProposal[]): readonly LogProposal[] {
+  #limitToTurn(proposals: readonly LogProposal[]): readonly LogProposal[] {
     let bytes = 0;
     const end = proposals.findIndex((proposal, i) => (bytes += proposal.bytes) > TURN_BYTES_MAX && i > 0);
     if (end === -1) return proposals;
@@ -119,7 +119,7 @@ export class ArrivingWrites {
 
   #wakeIn(ms: number, nowMs: number): void {
     const dueMs = nowMs + ms;
-    if (this.#timer !== null && this.#timerDueMs < dueMs + EXACT_TO_MS) return;
+    if (this.#timer !== null && this.#timerDueMs < dueMs + TIMER_RESOLUTION_MS) return;
     this.#stopTimer();
     this.#timerDueMs = dueMs;
     this.#timer = setTimeout(() => {

@@ -5,12 +5,12 @@ const WAIT_MS_MIN = 1;
 /** Waiting for more than this fraction of a batch's latency costs more than the larger batch saves. */
 const SHARE_OF_BATCH = 1 / 2;
 /** Lingering is suspended when the expected writes arrived in less than this fraction of recent waits. */
-const WORTH_IT = 0.6;
-const AT_FIRST = 0.75;
-const NEWEST_COUNTS = 1 / 8;
+const HIT_RATE_MIN = 0.6;
+const HIT_RATE_INITIAL = 0.75;
+const HIT_RATE_WEIGHT = 1 / 8;
 /** The number of batches for which lingering is suspended. It doubles after each further failure. */
-const BATCHES_WITHOUT_MIN = 64;
-const BATCHES_WITHOUT_MAX = 4_096;
+const SKIP_BATCHES_MIN = 64;
+const SKIP_BATCHES_MAX = 4_096;
 
 /**
  * Decides how long writes wait for others that are likely to follow. Clients usually write again as soon as they get a
@@ -38,9 +38,9 @@ export class Linger {
   /** The start of the current wait, or null if no write is waiting. */
   #waitsSinceMs: number | null = null;
   #isCrowd = false;
-  #came = AT_FIRST;
-  #without = 0;
-  #withoutNext = BATCHES_WITHOUT_MIN;
+  #hitRate = HIT_RATE_INITIAL;
+  #skipBatches = 0;
+  #nextSkipBatches = SKIP_BATCHES_MIN;
 
   /** `maxMs` is the longest wait. 0 disables lingering. */
   constructor(maxMs: number) {
@@ -53,8 +53,9 @@ export class Linger {
    */
   waitMs(arrived: number, unanswered: number, nowMs: number, isCrowd = false): number {
     this.#isCrowd = isCrowd;
-    this.#look(unanswered, nowMs);
-    if (arrived === 0 || (this.#without > 0 && !isCrowd) || arrived >= this.#expected * NEARLY_ALL) return 0;
+    this.#countAnswers(unanswered, nowMs);
+    if (arrived === 0 || (this.#skipBatches > 0 && !isCrowd) || arrived >= this.#expected * NEARLY_ALL)
+      return 0;
     const limitMs = this.#limitMs();
     // Replies that are sent during a wait do not extend it.
     const sinceMs = Math.min(this.#answeredSinceMs, this.#waitsSinceMs ?? nowMs);
@@ -66,7 +67,7 @@ export class Linger {
 
   /** Records that a batch of `writes` writes is being proposed. */
   leave(writes: number, nowMs: number): void {
-    if (this.#waitsSinceMs === null) this.#without = Math.max(0, this.#without - 1);
+    if (this.#waitsSinceMs === null) this.#skipBatches = Math.max(0, this.#skipBatches - 1);
     else if (!this.#isCrowd) this.#learn(writes >= this.#expected * NEARLY_ALL);
     this.#waitsSinceMs = null;
     this.#expected = Math.max(0, this.#expected - writes);
@@ -78,7 +79,7 @@ export class Linger {
     return Math.min(this.#tookMs * (this.#isCrowd ? 1 : SHARE_OF_BATCH), this.#maxMs);
   }
 
-  #look(unanswered: number, nowMs: number): void {
+  #countAnswers(unanswered: number, nowMs: number): void {
     const answered = this.#taken - unanswered;
     const more = answered - this.#answered;
     this.#answered = answered;
@@ -94,12 +95,12 @@ export class Linger {
     this.#expected += more;
   }
 
-  #learn(haveCome: boolean): void {
-    this.#came += ((haveCome ? 1 : 0) - this.#came) * NEWEST_COUNTS;
-    if (this.#came >= AT_FIRST) this.#withoutNext = BATCHES_WITHOUT_MIN;
-    if (this.#came >= WORTH_IT) return;
-    this.#came = WORTH_IT;
-    this.#without = this.#withoutNext;
-    this.#withoutNext = Math.min(this.#withoutNext * 2, BATCHES_WITHOUT_MAX);
+  #learn(isHit: boolean): void {
+    this.#hitRate += ((isHit ? 1 : 0) - this.#hitRate) * HIT_RATE_WEIGHT;
+    if (this.#hitRate >= HIT_RATE_INITIAL) this.#nextSkipBatches = SKIP_BATCHES_MIN;
+    if (this.#hitRate >= HIT_RATE_MIN) return;
+    this.#hitRate = HIT_RATE_MIN;
+    this.#skipBatches = this.#nextSkipBatches;
+    this.#nextSkipBatches = Math.min(this.#nextSkipBatches * 2, SKIP_BATCHES_MAX);
   }
 }

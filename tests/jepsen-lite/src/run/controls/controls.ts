@@ -222,7 +222,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
         },
         {
           url: at("@raftkv/node", "group/applied-survey.js"),
-          original: "others.some(isInVain)",
+          original: "others.some(wouldFail)",
           replacement: "false",
         },
       ],
