@@ -54,7 +54,7 @@ describe("paths on the command line", () => {
     writeFileSync(join(folder(), ".disk.raftkv-mount"), "");
     for (const line of WITH_DIRECTORY) {
       const { code, err } = await run(line, join(folder(), "disk", "n1"));
-      expect(err, line).to.match(/disk was a mount point and is none now.*\(NOT_MOUNTED\)/);
+      expect(err, line).to.match(/disk was a mount point but is not mounted now.*\(NOT_MOUNTED\)/);
       expect(code, line).to.equal(69);
     }
   });

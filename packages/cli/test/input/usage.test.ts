@@ -128,7 +128,7 @@ describe("raftkv node start --check", () => {
     expect(out.toString()).to.match(/^listen-client +127\.0\.0\.1:29401 +--listen-client$/m);
     expect(out.toString()).to.contain(`${config}:1: name`);
     expect(out.toString()).to.contain(`n1 can start in ${dataDir}, and begins a new cluster\n`);
-    expect(err).to.contain("note: RAFTKV_TICKMS is no setting, and has no effect\n");
+    expect(err).to.contain("note: RAFTKV_TICKMS is not a setting, and has no effect\n");
     expect(readdirSync(cwd())).to.deep.equal(["n1.yaml"]);
   });
 });

@@ -16,7 +16,7 @@ export function checkedJson(fields: object): string {
  */
 export function parseCheckedJson(text: string): { readonly fields: object; readonly isChecked: boolean } {
   const parsed: unknown = JSON.parse(text);
-  if (typeof parsed !== "object" || parsed === null) throw new Error("it holds no object");
+  if (typeof parsed !== "object" || parsed === null) throw new Error("it is not a JSON object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
   // A file whose `checksum` key is damaged must not be mistaken for a file without a checksum.

@@ -146,7 +146,7 @@ export class DiskSpace {
     const { directory, logger, onFull } = this.#options;
     const facts = { directory, freeBytes: this.#freeBytes, neededBytes: this.neededBytes };
     if (admits) {
-      logger.info(facts, `writes are taken again: ${this.#freeBytes} bytes are free in ${directory}`);
+      logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
       return;
     }
     logger.warn(
@@ -162,8 +162,8 @@ export class DiskSpace {
     const { directory, logger } = this.#options;
     logger.warn(
       { directory, blockBytes },
-      `the room in ${directory} may be more than it seems: its blocks are taken to have ${blockBytes} bytes, ` +
-        "since neither this Node.js nor the program stat tells their size",
+      `the free space in ${directory} may be underestimated: the block size is assumed to be ${blockBytes} bytes, ` +
+        "since neither this version of Node.js nor the stat command reports it",
     );
   }
 
@@ -174,7 +174,7 @@ export class DiskSpace {
     const { directory, logger } = this.#options;
     logger.warn(
       { directory, error: error.message },
-      `cannot see how much room ${directory} has: ${error.message}`,
+      `cannot check the free space in ${directory}: ${error.message}`,
     );
   }
 }

@@ -95,7 +95,7 @@ export function removedError(name: string): DataDirectoryError {
   return new DataDirectoryError(
     "REMOVED",
     `${name} was removed from its cluster, and must not serve any more; its data directory may be deleted. ` +
-      "To have it back, add it again with `raftkv member add`, and start it with an empty directory and --join",
+      "To bring it back, add it again with `raftkv member add`, and start it with an empty directory and --join",
   );
 }
 

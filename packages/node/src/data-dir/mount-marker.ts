@@ -12,8 +12,8 @@ import type { MountTables } from "./mounts.js";
 // the node puts a marker file next to each mount point, where it is visible without the disk. Its text is unused.
 
 const MARKER_TEXT =
-  "raftkv keeps data on what is mounted beside this file, and makes no new node there while nothing is mounted.\n" +
-  "Remove this file if that directory is not to be a mount point any more.\n";
+  "raftkv stores data on the disk mounted next to this file, and will not create a node there while it is unmounted.\n" +
+  "Remove this file if that directory is no longer meant to be a mount point.\n";
 
 /** `/mnt/disk` -> `/mnt/.disk.raftkv-mount`. */
 export function markerOf(mountPoint: string): string {
@@ -42,9 +42,9 @@ function missingMount(paths: readonly string[], tables: MountTables): string | n
   for (const path of paths.filter((candidate) => !mounted.has(candidate))) {
     const marker = markerOf(path);
     if (existsSync(marker))
-      return `${path} was a mount point and is none now: mount its disk, or remove ${marker} if it is to have none`;
+      return `${path} was a mount point but is not mounted now: mount its disk, or remove ${marker} if it no longer has one`;
     if (listed.has(path))
-      return `${path} is a mount point in /etc/fstab and is none now: mount its disk, or take that line out`;
+      return `${path} is a mount point in /etc/fstab but is not mounted now: mount its disk, or remove that line`;
   }
   return null;
 }
@@ -100,8 +100,8 @@ export function markMounts(dataDir: string, tables: MountTables = readMountTable
   if (failure === null || listedPoints(tables).has(nearest)) return [];
   return [
     visible(
-      `${nearest} is a mount point, and ${markerOf(nearest)} cannot be made to say so (${failure}): without that disk this ` +
-        "node would begin anew. Take --init and --join out after the first start, or make that file, which may be empty",
+      `${nearest} is a mount point, but the marker ${markerOf(nearest)} cannot be created (${failure}): without that disk this ` +
+        "node would start empty. Remove --init and --join after the first start, or create that file, which may be empty",
     ),
   ];
 }

@@ -136,7 +136,7 @@ export class CatchUp {
     } catch (error) {
       // The later appends are useless too. The leader resends them, and a bad unthrottled one closes the connection
       // (C6).
-      this.#options.logger.warn({ error }, `a message of the leader is dropped: ${(error as Error).message}`);
+      this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }
   }

@@ -114,5 +114,5 @@ function unknownVariables(environment: Environment): string[] {
   return Object.keys(environment)
     .filter((name) => name.startsWith("RAFTKV_") && !known.has(name) && !OTHER_VARIABLES.test(name))
     .sort()
-    .map((name) => `${name} is no setting, and has no effect`);
+    .map((name) => `${name} is not a setting, and has no effect`);
 }

@@ -74,7 +74,7 @@ export function demandOwner(dataDir: string): void {
   if (mine === uid) return;
   throw new DataDirectoryError(
     "FOREIGN_DATA",
-    `${dataDir} belongs to the user with the id ${uid}, as whom the node runs: do this as that user, not as ${mine}`,
+    `${dataDir} belongs to the user with the id ${uid}, who runs the node: do this as that user, not as ${mine}`,
   );
 }
 
@@ -109,7 +109,7 @@ async function inspect(
   if (quarantine !== null) {
     throw new DataDirectoryError(
       "DAMAGED",
-      `${dataDir} is no data to begin a cluster with: ${quarantine.message}`,
+      `${dataDir} cannot be used to start a cluster: ${quarantine.message}`,
     );
   }
   const groupDir = join(dataDir, "groups", String(FIRST_GROUP));

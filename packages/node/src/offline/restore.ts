@@ -252,7 +252,7 @@ async function verifyStores(pending: readonly Target[], head: Checkpoint, conten
       if (hash === expected) continue;
       throw new DataDirectoryError(
         "DAMAGED",
-        `${dataDir} does not hold what the snapshot has: expected the hash ${expected}, found ${hash}`,
+        `${dataDir} does not match the snapshot: expected the hash ${expected}, found ${hash}`,
       );
     } finally {
       await store.close();

@@ -36,7 +36,7 @@ export class KeptAccount {
     if (bytes <= USUAL_BYTES || own <= CLIENT_BYTES_MIN) return null;
     const all = this.#all;
     if (own <= this.bytesMax && all.bytes + bytes <= all.bytesMax) return null;
-    return `requests and watches keep ${all.bytes} bytes, ${this.#bytes} of them this connection's: --max-kept-bytes is ${all.bytesMax}, and a connection gets half`;
+    return `requests and watches hold ${all.bytes} bytes, ${this.#bytes} of them for this connection: --max-kept-bytes is ${all.bytesMax}, and one connection may use half`;
   }
 
   /** The caller must later call `give` with the same number. */

@@ -179,7 +179,7 @@ export class PeerAcceptor {
     // Once the connection has been rejected or closed, further data is ignored.
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
-    const name = (): string => peer?.name ?? said ?? `a stranger at ${remoteOf(stream)}`;
+    const name = (): string => peer?.name ?? said ?? `an unidentified peer at ${remoteOf(stream)}`;
     const cut = (why: string): void => {
       if (isOver) return;
       isOver = true;
@@ -229,7 +229,7 @@ export class PeerAcceptor {
   #greeted(socket: WebSocket, data: Buffer, said: string | null): PeerHello | null {
     const hello = decodePeerHello(data);
     if (said !== null && said !== hello.name)
-      throw new ProtocolError(`it said that it is ${said}, and its hello is of another one`);
+      throw new ProtocolError(`the upgrade request names ${said}, but the hello names another member`);
     const refusal = this.#refusalOf(hello);
     if (refusal !== null) {
       const { code, message } = refusal;
@@ -301,5 +301,5 @@ function replyChannel(socket: WebSocket, stream: Socket): ReplyChannel {
 /** Answers a client that mistook the peer address for the client address. */
 function misdirected(response: ServerResponse): void {
   response.writeHead(MISDIRECTED, { "content-type": "text/plain" });
-  response.end("this is raftkv's address for other nodes; clients have one of their own\n");
+  response.end("this is raftkv's address for other nodes; connect to the client address instead\n");
 }

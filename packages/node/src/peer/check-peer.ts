@@ -9,7 +9,7 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
   if (record.clusterId !== null && peer.clusterId !== null && record.clusterId !== peer.clusterId) {
     return {
       code: "WRONG_CLUSTER",
-      message: `${record.name} is of cluster ${record.clusterId}, ${peer.name} is of ${peer.clusterId}`,
+      message: `${record.name} belongs to cluster ${record.clusterId}, but ${peer.name} belongs to ${peer.clusterId}`,
     };
   }
   // This check is unnecessary once the cluster has formed, because the cluster id covers the restored snapshot.
@@ -19,7 +19,7 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
       code: "WRONG_CLUSTER",
       message:
         `${record.name} ${beginning(source)}, ${peer.name} ${beginning(peer.restored)}: ` +
-        "all members of a cluster begin with the same snapshot, restored with the same options, or with none",
+        "all members must start empty, or be restored from the same snapshot with the same options",
     };
   }
   const isKnownThere = peer.members.some((member) => member.serverId === record.serverId);
@@ -62,13 +62,13 @@ function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
   if (own === other) return null;
   const remedy =
     record.restored === null
-      ? "start those that have a wrong one again, with the right one"
-      : "restore those that have a wrong one again, with the right one";
+      ? "restart the nodes that have the wrong list with the right one"
+      : "restore the nodes that have the wrong list again, with the right one";
   const isUnlisted = peer.clusterId === null && !record.members.some(({ name }) => name === peer.name);
   return (
     `${record.name} is for a cluster of ${own}, ${peer.name} ${peer.clusterId === null ? "is for" : "has formed"} one of ${other}: ` +
-    `all its members need the same --initial-cluster; ${remedy}` +
-    (isUnlisted ? `. If ${peer.name} is to join later, it waits until there is a cluster` : "")
+    `all members need the same --initial-cluster; ${remedy}` +
+    (isUnlisted ? `. If ${peer.name} is meant to join later, it will wait until the cluster has formed` : "")
   );
 }
 
@@ -102,7 +102,7 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
       code: "IDENTITY_CHANGED",
       message:
         `${own.name} knows ${peer.name} as server ${known.serverId}, now it is ${peer.serverId}: ` +
-        "its data directory was replaced, and with it went what it had promised",
+        "its data directory was replaced, so it has lost its votes and its log",
     };
   }
   const there = peer.members.find((member) => member.name === own.name);
@@ -111,7 +111,7 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
       code: "IDENTITY_CHANGED",
       message:
         `${peer.name} knows ${own.name} as server ${there.serverId}, now it is ${own.serverId}: ` +
-        "its data directory was replaced, and with it went what it had promised",
+        "its data directory was replaced, so it has lost its votes and its log",
     };
   }
   // A newly added member must be of the kind it was added as. For founding members, the cluster id covers this.
@@ -121,8 +121,8 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
     return {
       code: "WRONG_KIND",
       message: known.witness
-        ? `${peer.name} was added as a witness, and is none: start it with --witness, in an empty directory`
-        : `${peer.name} was added with data, and is a witness: start it without --witness, in an empty directory`,
+        ? `${peer.name} was added as a witness, but is running as a data member: start it with --witness, in an empty directory`
+        : `${peer.name} was added as a data member, but is running as a witness: start it without --witness, in an empty directory`,
     };
   }
   return null;

@@ -224,7 +224,7 @@ export class LaneConnection {
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
-        this.#warn("it does not answer any more");
+        this.#warn("it stopped answering pings");
         socket.terminate();
         return;
       }

@@ -287,7 +287,7 @@ export class PeerTransport {
     if (configured === address) return;
     this.#options.logger.warn(
       { peer: name, address, configured },
-      `${name} answers at ${address}, and the members have it at ${configured}: ` +
+      `${name} answers at ${address}, but its configured address is ${configured}: ` +
         `if it stays there, run \`raftkv member update ${name} --peer ${address}\``,
     );
   }

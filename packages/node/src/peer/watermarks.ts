@@ -86,7 +86,7 @@ export class Watermarks {
     const { currentTerm, lastIndex } = status() ?? recovered;
     if (currentTerm < term) return `it is in term ${currentTerm}, and ${name} remembers it in term ${term}`;
     if (lastIndex < index)
-      return `its log ends at index ${lastIndex}, and ${name} remembers that it had ${index}`;
+      return `its log ends at index ${lastIndex}, and ${name} remembers it at index ${index}`;
     return null;
   }
 

@@ -122,7 +122,7 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     chmodSync(folder, 0o555);
     try {
       const [remark] = asNobody(() => markMounts(disk, tables([{ point: disk }])));
-      expect(remark).to.contain(`${markerOf(disk)} cannot be made to say so (EACCES)`);
+      expect(remark).to.contain(`${markerOf(disk)} cannot be created (EACCES)`);
       const listed = tables([{ point: disk }], `/dev/sdb ${escaped(disk)} ext4`);
       expect(asNobody(() => markMounts(disk, listed))).to.deep.equal([]);
     } finally {

@@ -67,7 +67,7 @@ describe("floors (R27)", () => {
     const b = remembering({ term: 3, last: 10 });
     expect(verdict(b, { term: 3, last: 10 })).to.equal(null);
     expect(verdict(b, { term: 4, last: 9 })).to.equal(
-      "its log ends at index 9, and nb remembers that it had 10",
+      "its log ends at index 9, and nb remembers it at index 10",
     );
     expect(verdict(b, { term: 2, last: 12 })).to.equal("it is in term 2, and nb remembers it in term 3");
   });

@@ -162,7 +162,7 @@ describe("node start --check", () => {
     expect(report.resumes).to.equal(false);
     expect(report.given).to.deep.include({ option: "tickMs", setting: "RAFTKV_TICK_MS", text: "20" });
     expect(report.given).to.deep.include({ option: "name", setting: "--name", text: "n1" });
-    expect(report.remarks).to.deep.equal(["RAFTKV_TICKMS is no setting, and has no effect"]);
+    expect(report.remarks).to.deep.equal(["RAFTKV_TICKMS is not a setting, and has no effect"]);
     expect(readdirSync(folder)).to.deep.equal([]);
   });
 

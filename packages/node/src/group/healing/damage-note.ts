@@ -32,7 +32,7 @@ export function readDamageNote(directory: string, generation: number | null): St
   if (!existsSync(path)) return null;
   const note = parsed(readFileSync(path, "utf8"));
   if (typeof note["generation"] !== "number")
-    return new StoreCorruptError(path, "a note of the store's damage", "one that cannot be read");
+    return new StoreCorruptError(path, "a record of the store's damage", "an unreadable file");
   if (generation !== null && note["generation"] !== generation) return null;
   return new StoreCorruptError(String(note["file"]), String(note["expected"]), String(note["found"]));
 }

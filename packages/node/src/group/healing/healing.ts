@@ -157,9 +157,9 @@ export class Healing {
     this.#sources.reset();
     replica.damaged(damage);
     snapshots.storeDamaged();
-    logger.error({ code: damage.code }, `this node does not serve for now: ${this.reason}`);
+    logger.error({ code: damage.code }, `this node has stopped serving: ${this.reason}`);
     if (!this.#note(damage))
-      logger.warn("the disk has no room for damaged.json, nor for a snapshot: free some");
+      logger.warn("the disk has no room for damaged.json or for a snapshot: free some space");
   }
 
   /**
@@ -211,7 +211,7 @@ export class Healing {
     const index = this.#leastIndex();
     this.#options.logger.warn(
       { index },
-      `the store is not whole yet: it takes room for a second copy, and a member of this version with a whole store at index ${index} or later`,
+      `the store has not healed yet: healing needs disk space for a second copy, and a member of this version with an intact store at index ${index} or later`,
     );
   }
 }

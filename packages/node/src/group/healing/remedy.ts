@@ -8,7 +8,7 @@ export function remedyFor(options: GivenNodeOptions): string {
   const { advertisePeer, dataDir, name } = options;
   const members = membersOf(options);
   if (members.length === 1) {
-    return "no other member has the data: put a backup into a new directory with `raftkv snapshot restore FILE`";
+    return "no other member has the data: restore a backup into a new directory with `raftkv snapshot restore FILE`";
   }
   const own = members.find((member) => member.name === name);
   const peer = own?.peer ?? formatHostPort(advertisePeer);

@@ -12,7 +12,7 @@ const VERIFY_MS = 1_000;
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =
-  "the last run ended without a word, and such a table kills a node with SIGBUS (status 135) or SIGABRT (134): check the disk";
+  "the last run crashed, and a damaged table can kill a node with SIGBUS (status 135) or SIGABRT (134): check the disk";
 
 class OutOfTime extends Error {}
 

@@ -26,7 +26,7 @@ export function leasesRefusal({ inForce, ofAll }: KnownFormats): RequestRefusal 
     return { code: "LEASES_REFUSED", message };
   }
   return unavailable(
-    `leases need format ${LEASES_FORMAT} of the log, which is in force once every member was reached and understands it`,
+    `leases need format ${LEASES_FORMAT} of the log, which takes effect once every member is reachable and understands it`,
   );
 }
 

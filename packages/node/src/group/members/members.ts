@@ -321,7 +321,7 @@ export class Members {
       case "notCaughtUp":
         request.requester?.refused({
           code: "MEMBER_LAGS",
-          message: "the learner lacks too many entries (R22)",
+          message: "the learner is too far behind (R22)",
         });
         break;
       case "noDataVoter":
@@ -344,8 +344,8 @@ export class Members {
     } else {
       const why = {
         expired: "it did not take over within an election timeout",
-        inProgress: "another transfer is under way",
-        noTarget: "no other voter with data is there",
+        inProgress: "another transfer is in progress",
+        noTarget: "no other voter with data is available",
       }[reason as Exclude<TransferRefusal, "notLeader" | "noLeader">];
       request.requester?.refused({
         code: "TRANSFER_FAILED",
@@ -357,14 +357,14 @@ export class Members {
   #expire(nowMs: number): void {
     for (const requester of this.#listers.splice(0)) {
       if (requester.expiresAtMs > nowMs) this.#listers.push(requester);
-      else requester.refused(unavailable("a change of the members is not committed yet"));
+      else requester.refused(unavailable("a membership change is not committed yet"));
     }
     const isLate = ({ requester }: QueuedRequest): boolean =>
       requester !== null && requester.expiresAtMs <= nowMs;
     const late = this.#queue.filter(isLate);
     if (late.length > 0) this.#queue = this.#queue.filter((request) => !isLate(request));
     for (const { requester } of late)
-      requester?.refused(unavailable("another change of the members is under way"));
+      requester?.refused(unavailable("another membership change is in progress"));
     const request = this.#active;
     if (request === null || !isLate(request)) return;
     this.#active = null;

@@ -78,7 +78,7 @@ function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: Me
   if (!view.understands(id))
     return refused(
       "UNAVAILABLE",
-      `${entry.name} does not understand the format of the log, or it is about to change`,
+      `${entry.name} does not support the log format, or the format is about to change`,
     );
   const change: MemberChange = { kind: "addLearner", id, witness: entry.witness };
   return changeTo([change], replaced(view.directory, { ...entry, id, client }));
@@ -88,13 +88,14 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
   const { id, name } = entry;
   const { configuration, lagMax } = view;
   if (id === null)
-    return refused("MEMBER_LAGS", `${name} was not started yet, or was not met at ${entry.peer}`);
+    return refused("MEMBER_LAGS", `${name} was not started yet, or has not answered at ${entry.peer}`);
   if (roleOf(configuration, id) === "voter") return DONE;
   if (!view.isAlive(id)) return refused("MEMBER_LAGS", `${name} does not answer`);
   const lag = view.lagOf(id);
   if (view.progressOf(id)?.state !== "replicate")
-    return refused("MEMBER_LAGS", `${name} is still being brought to where the log begins`);
-  if (lag > lagMax) return refused("MEMBER_LAGS", `${name} lacks ${lag} entries, and may lack ${lagMax}`);
+    return refused("MEMBER_LAGS", `${name} is still catching up to the leader's log`);
+  if (lag > lagMax)
+    return refused("MEMBER_LAGS", `${name} is ${lag} entries behind, and the limit is ${lagMax}`);
   const risk = riskOf([...configuration.voters, id], witnesses(view), force, view);
   if (risk !== null) return refused("QUORUM_AT_RISK", risk);
   return changeTo([{ kind: "promote", id }], replaced(view.directory, { ...entry, willVote: false }));
@@ -152,12 +153,12 @@ function riskOf(
   if (dataless * 2 >= voters.length) {
     return voters.length === 0
       ? "the last voter cannot be removed"
-      : `of ${voters.length} voters ${dataless} would be witnesses: fewer than half may be`;
+      : `${dataless} of ${voters.length} voters would be witnesses: witnesses must be fewer than half`;
   }
   const alive = voters.filter((id) => view.isAlive(id)).length;
   const needed = majority(voters.length);
   if (force || alive >= needed) return null;
-  return `of the ${voters.length} voters that there would be ${alive} are alive, and ${needed} are needed; --force does it all the same`;
+  return `only ${alive} of the resulting ${voters.length} voters are alive, and ${needed} are needed; --force overrides this check`;
 }
 
 function witnesses({ configuration }: MembersView): readonly ServerId[] {

@@ -18,7 +18,8 @@ const SHOWN_BYTES = 64;
  * replica's first key after the part, or null if there is none.
  */
 export function whereOf(start: Uint8Array, next: Uint8Array | null): string {
-  if (start.length === 0) return next === null ? "" : `, in the keys up to ${shown(next)} or beside all keys`;
+  if (start.length === 0)
+    return next === null ? "" : `, in the keys up to ${shown(next)} or in the state other than keys`;
   return `, in the keys from ${shown(start)} ${next === null ? "on" : `to ${shown(next)}`}`;
 }
 

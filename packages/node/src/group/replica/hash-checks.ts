@@ -142,7 +142,7 @@ export class HashChecks {
     if (this.#own?.hash === null) {
       logger.info(
         { index: point.index },
-        `no hash at index ${point.index}: that of index ${this.#own.index} is still being made`,
+        `no hash at index ${point.index}: the hash at index ${this.#own.index} is still being computed`,
       );
       return;
     }

@@ -100,7 +100,7 @@ export class LogCompaction {
       if (!member.catchingUp || needed < base.index || needed >= index) continue;
       logger.warn(
         { peer: member.id, needed, index },
-        `${member.id} will need another snapshot: what was written since the one of index ${needed} is more than the log keeps for it`,
+        `${member.id} will need another snapshot: more was written since its snapshot at index ${needed} than the log can keep`,
       );
     }
   }

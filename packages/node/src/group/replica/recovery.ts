@@ -46,7 +46,7 @@ export async function recover(
   if (recovered.base.index > appliedIndex) {
     throw new DataDirectoryError(
       "DAMAGED",
-      `the log of group ${id} begins behind index ${recovered.base.index}, after the store's checkpoint at ${appliedIndex} (S4)`,
+      `the log of group ${id} begins after index ${recovered.base.index}, after the store's checkpoint at ${appliedIndex} (S4)`,
     );
   }
   const configurations = shapes.configurations.map((frame) => ({
@@ -78,7 +78,7 @@ function demandOwnLog(
   const known = directory?.members.find((member) => member.name === name)?.id ?? null;
   const isOther = directory === null ? voters.length > 0 && !voters.includes(serverId(own)) : known !== null;
   if (!isOther || known === own) return;
-  const there = known === null ? "lacks that one" : `knows it as ${known}`;
+  const there = known === null ? "does not list that server" : `knows it as ${known}`;
   throw new DataDirectoryError(
     "DAMAGED",
     `node.json says that ${name} is server ${own}, and the log of group ${group} ${there}`,

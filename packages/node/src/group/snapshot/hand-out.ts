@@ -31,7 +31,7 @@ export async function handOut(
 async function within(ms: number, taken: Promise<void>): Promise<void> {
   let timer: Timer | undefined;
   const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`the snapshot's receiver took nothing for ${ms} ms`)), ms);
+    timer = setTimeout(() => reject(new Error(`the snapshot's receiver read nothing for ${ms} ms`)), ms);
     timer.unref();
   });
   try {

@@ -109,7 +109,7 @@ export class SnapshotSender {
     for (const follower of this.#followers.values()) {
       const silentMs = nowMs - follower.heardMs;
       if (silentMs >= this.#options.idleMs) {
-        this.#failed(follower, `it was not heard for ${Math.round(silentMs)} ms`);
+        this.#failed(follower, `it has not responded for ${Math.round(silentMs)} ms`);
       } else if (silentMs >= ANNOUNCE_AGAIN_MS && nowMs - follower.announcedMs >= ANNOUNCE_AGAIN_MS) {
         follower.announcedMs = nowMs;
         this.#options.announce(follower.announced);
@@ -181,7 +181,7 @@ export class SnapshotSender {
   #failed(follower: Follower, why: string): void {
     const peer = follower.announced.to;
     if (this.#followers.get(peer) !== follower) return;
-    this.#options.logger.warn({ peer }, `the snapshot for ${peer} is given up: ${why}`);
+    this.#options.logger.warn({ peer }, `stopped sending a snapshot to ${peer}: ${why}`);
     this.#end(follower, false);
   }
 

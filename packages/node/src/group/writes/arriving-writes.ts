@@ -11,7 +11,7 @@ const CROWD_WRITES = 8;
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 /** The resolution of timers. */
 const TIMER_RESOLUTION_MS = 1;
-const TOO_LATE = overloaded("its deadline passed while it waited for others: nothing was done");
+const TOO_LATE = overloaded("the write's deadline passed while it waited for a batch: nothing was done");
 
 /**
  * Batches writes before they are proposed. A batch holds the writes of the current event-loop turn, those that arrived

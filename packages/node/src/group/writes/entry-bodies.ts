@@ -127,7 +127,7 @@ export class EntryBodies {
       const staged = this.#staged[at] ?? [];
       if (staged[index - firstIndexOf(staged)]?.term === term) return at;
     }
-    throw new InvariantViolation(`the body of entry ${index} of term ${term} is at hand when it is written`);
+    throw new InvariantViolation(`the body of entry ${index} of term ${term} is staged before it is written`);
   }
 }
 
@@ -151,16 +151,16 @@ export function shapesOf(frames: readonly Frame[], from: LogIndex, group: GroupI
   let index = from;
   for (const frame of frames) {
     if (frame.index !== index)
-      throw new BadEntriesError(`entry ${frame.index} stands where ${index} belongs`);
+      throw new BadEntriesError(`expected entry ${index}, but got entry ${frame.index}`);
     if (frame.group !== group)
-      throw new BadEntriesError(`an entry of group ${frame.group} came to group ${group}`);
+      throw new BadEntriesError(`an entry of group ${frame.group} was sent to group ${group}`);
     const run = runs.at(-1);
     index = logIndex(index + 1);
     if (run?.term === frame.term) run.to = index;
     else {
       if (run !== undefined && run.term > frame.term) {
         throw new BadEntriesError(
-          `entry ${frame.index} is of term ${frame.term}, the one before of ${run.term}`,
+          `entry ${frame.index} has term ${frame.term}, but the previous entry has term ${run.term}`,
         );
       }
       runs.push({ term: frame.term, from: frame.index, to: index });
