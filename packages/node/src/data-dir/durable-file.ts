@@ -1,10 +1,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
-/**
- * Replaces a small file atomically, so that after a crash it holds either the old text or the new. The call blocks, and
- * is meant for files that rarely change.
- */
+/** Replaces a small file atomically and durably. The call blocks, so it is meant for files that rarely change. */
 export function replaceFileDurably(path: string, text: string): void {
   const temporary = `${path}.tmp`;
   const file = openSync(temporary, "w", 0o600);

@@ -45,7 +45,7 @@ export interface NodeRecord {
   /** Whether this server has taken part in Raft. If so, its log must exist, because it holds its votes (R25). */
   readonly begun: boolean;
   readonly members: readonly MemberRecord[];
-  /** Members seen under an earlier `--initial-cluster` but not in this one. Their names keep their server ids (R25). */
+  /** Members that only an earlier `--initial-cluster` listed. No other server may take their names (R25). */
   readonly former: readonly MemberRecord[];
   /** Null if the directory was not restored from a snapshot. */
   readonly restored: RestoredFrom | null;
@@ -231,9 +231,7 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/**
- * Whether `--initial-cluster` replaces the stored list. It does not after a restore, or if --init and --join differ.
- */
+/** Whether `--initial-cluster` replaces the stored list. It must not after a restore or a change of start mode. */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;

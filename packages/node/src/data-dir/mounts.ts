@@ -52,7 +52,6 @@ export function mountedPoints({ mountinfo }: MountTables): ReadonlyMap<string, s
   return new Map(real.map(({ point, type }) => [point, type]));
 }
 
-/** Returns the mount points listed in fstab. */
 export function listedPoints({ fstab }: MountTables): ReadonlySet<string> {
   const points = fstab.split("\n").flatMap((line) => {
     const [source = "", point = ""] = line.trim().split(/\s+/);

@@ -44,10 +44,7 @@ export class AppliedSurvey {
   #nextRound = this.#firstRound;
   /** Each member's latest response. */
   readonly #answers = new Map<ServerId, SurveyResponse>();
-  /**
-   * The first read index since the node started. A restart rolls the store back to its checkpoint (S3), so this is the
-   * only upper bound on what the previous process applied.
-   */
+  /** The first read index since the node started. The store is no substitute, because a restart rolls it back (S3). */
   #firstReadIndex: LogIndex | null = null;
   #isReading = false;
 

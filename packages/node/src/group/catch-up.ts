@@ -7,12 +7,12 @@ import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
 /** Only a member that is more than this many entries behind is throttled. A closer one may be needed for a quorum. */
 const FAR_ENTRIES = 20_000;
-/** In each interval the gap should shrink by this fraction of its largest size, which closes it in 200 seconds. */
+/** The gap should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, which closes it in 200 seconds. */
 const PROGRESS_MS = 4_000;
 const PROGRESS_PART = 0.02;
-/** The throttle tightens above this multiple of the target rate. Held appends are old, so the rate is measured late. */
+/** The throttle is tightened when the gap shrinks this many times faster than required. */
 const EASY_FACTOR = 2;
-/** Appends wait while more committed entries than this are unapplied, since fetching more only burdens the leader. */
+/** Appends wait while the apply backlog is larger than this, since more entries would only burden the leader. */
 const UNAPPLIED_MAX = 8_192;
 const APPLY_WAIT_MS = 5;
 /** The most bytes of appends processed in one event-loop turn, which takes a few milliseconds (C5). */
@@ -93,7 +93,7 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#held;
     if (first === undefined) return;
-    // Appends from a silent leader would act as heartbeats and delay an election (R4). A live leader resends them.
+    // The leader is silent, and its held appends would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
       if (this.#seemsSilent) {
         this.drop();
@@ -134,8 +134,7 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // The later appends are useless too. The leader resends them, and a bad unthrottled one closes the connection
-      // (C6).
+      // The leader resends all dropped appends. If a bad one arrives unthrottled, the connection is closed (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }

@@ -10,7 +10,6 @@ const TIMEOUTS_MAX = 3;
 export interface LeaveOptions {
   readonly electionTimeoutMs: number;
   readonly transport: {
-    /** Whether the member is connected. */
     reaches(member: ServerId): boolean;
   };
   /** Whether the node has failed in the meantime, so that waiting is pointless. */

@@ -7,10 +7,7 @@ type ConfigurationState = Pick<Raft<LogProposal>, "commitIndex" | "configuration
 
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
-/**
- * Returns the newest log format that every member supports, including witnesses. Returns null if it is unknown for some
- * member, or a membership change is uncommitted.
- */
+/** Returns the newest log format that all members and witnesses support. Null if unknown or membership is changing. */
 export function formatOfAll(
   { commitIndex, configuration, configurationIndex }: ConfigurationState,
   formatOf: (server: ServerId) => number | null,

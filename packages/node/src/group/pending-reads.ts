@@ -246,7 +246,6 @@ export class PendingReads {
   }
 }
 
-/** Moves the expired reads from `reads` to `late`. */
 function takeLate(reads: ReadRequest[], nowMs: number, late: ReadRequest[]): void {
   let left = 0;
   for (const read of reads) {

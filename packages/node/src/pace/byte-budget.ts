@@ -19,7 +19,7 @@ export interface ByteBudgetOptions<T> {
 /** The memory charged for a queued operation in addition to its own bytes. */
 const WAITING_OVERHEAD_BYTES = 256;
 
-/** Full scans of the queue are 1 ms apart per this many waiters, which keeps them to a few percent of the time. */
+/** Each 1,024 waiters add 1 ms between full scans of the queue, so scanning takes only a few percent of the time. */
 const SCANNED_PER_MS = 1024;
 
 /** The queue array is compacted when it has more than this many unused slots at the front. */

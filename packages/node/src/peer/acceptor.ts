@@ -112,7 +112,6 @@ export class PeerAcceptor {
     });
   }
 
-  /** The number of connections that have not sent a hello yet. */
   get waiting(): number {
     return this.#gate.waiting;
   }
@@ -132,7 +131,6 @@ export class PeerAcceptor {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  /** Starts listening and returns the bound address. */
   async listen(): Promise<HostPort> {
     const bound = await listen(this.#http, this.#options.listen);
     this.#checkTimer = new Periodic(() => {

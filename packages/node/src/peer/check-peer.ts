@@ -82,7 +82,7 @@ function listOf(members: readonly PeerMember[]): string {
 
 function unknown(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
   const { record, members } = formation;
-  // A joining node accepts any member of a cluster that expects it, since it may not have been given all their names.
+  // A joining node may not know all members, so it accepts any peer whose cluster lists it as a member.
   const expectsThis = peer.members.some(({ name }) => name === record.name);
   if (!formation.formed && record.start === "join" && peer.clusterId !== null && expectsThis) return null;
   const add =

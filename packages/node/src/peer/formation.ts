@@ -10,7 +10,6 @@ import type { NodeOptions } from "../settings/options.js";
 import { checkPeer } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 
-/** The reason why a peer is rejected. */
 export interface PeerRefusal {
   readonly code: PeerRefusalCode;
   readonly message: string;
@@ -27,7 +26,6 @@ export interface FormationContext {
   readonly onFormed: () => void;
   /** Called when the members or their addresses have changed. */
   readonly onMembers: () => void;
-  /** Called when the cluster has removed this server. */
   readonly onRemoved: () => void;
 }
 
@@ -267,10 +265,7 @@ export class Formation {
     return this.formed && isLater && !members.some((member) => member.serverId === record.serverId);
   }
 
-  /**
-   * Adopts the peer's member list if it is newer than this node's, or if this node is joining the peer's cluster. In
-   * both cases the list must contain this server's id.
-   */
+  /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */
   #adopt(peer: PeerIdentity): void {
     const { clusterId, membersIndex, name, serverId: own, start } = this.#record;
     const { members } = peer;

@@ -108,7 +108,7 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
-      // The backoff is reset only by a pong. Otherwise a peer that keeps closing would be redialled 50 times a second.
+      // Only a pong resets the backoff. Otherwise a peer that keeps closing would be redialled 50 times a second.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));

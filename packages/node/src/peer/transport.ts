@@ -56,11 +56,9 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly onUnreachable: (peer: ServerId) => void;
   /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
-  /** Called on a fatal error. */
   readonly onFailed: (error: unknown) => void;
 }
 
-/** The lanes to one member. */
 interface Link {
   /** The member's address in the current configuration, which may be uncommitted. */
   address: string;
@@ -130,7 +128,6 @@ export class PeerTransport {
     });
   }
 
-  /** Starts listening and returns the bound address. */
   listen(): Promise<HostPort> {
     return this.#acceptor.listen();
   }
@@ -220,9 +217,7 @@ export class PeerTransport {
     return this.#links.get(name)?.forward ?? null;
   }
 
-  /**
-   * Closes the Raft lanes, which the other members notice at once. The snapshot lane stays open to report the reason.
-   */
+  /** Closes the Raft lanes, which peers notice at once. The snapshot lane stays open to report the reason. */
   leave(): void {
     this.#closed = true;
     for (const { forward, lanes } of this.#links.values()) {
@@ -243,9 +238,7 @@ export class PeerTransport {
     return { ...this.#options.formation.identity(), floors: this.#watermarks.all() };
   }
 
-  /**
-   * Fails the node if its data directory is an outdated copy, before it can send a vote to the peer that knows (R27).
-   */
+  /** Fails the node if its data directory is an outdated copy, before it can send this peer a vote (R27). */
   #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);

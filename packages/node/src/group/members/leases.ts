@@ -9,7 +9,7 @@ export interface LeasesChange {
   readonly lease: LeaseSettings | null;
 }
 
-/** The first log format whose members all keep the timed promises that leader leases depend on. */
+/** From this log format on, all members keep the promise not to vote that leader leases depend on. */
 const LEASES_FORMAT = 3;
 
 /** The current log format, and the newest that every member supports. Each is null while it is unknown. */
@@ -18,7 +18,7 @@ export interface KnownFormats {
   readonly ofAll: number | null;
 }
 
-/** Returns why leases cannot be enabled yet, or null. The format rules out a downgrade that forgets promises (R8). */
+/** Returns why leases cannot be enabled yet, or null. A member on an older version would break its promise (R8). */
 export function leasesRefusal({ inForce, ofAll }: KnownFormats): RequestRefusal | null {
   if (inForce !== null && inForce >= LEASES_FORMAT) return null;
   if (ofAll !== null && ofAll < LEASES_FORMAT) {

@@ -139,10 +139,7 @@ export function removalOf(id: ServerId, { directory }: MembersView): MembershipC
   return { members: [{ kind: "remove", id }], joint: "auto", directory: { members, removed } };
 }
 
-/**
- * Returns why this set of voters is unsafe, or null. `force` overrides the check that a majority is alive, but not the
- * check that fewer than half are witnesses (R24).
- */
+/** Returns why these voters are unsafe, or null. `force` skips the liveness check but not the witness limit (R24). */
 function riskOf(
   voters: readonly ServerId[],
   witnessIds: readonly ServerId[],

@@ -2,11 +2,8 @@ import type { WirePeerMessage } from "@raftkv/protocol";
 import type { LogIndex, ServerId } from "raft-ts";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 
-/** The interval at which held appends are checked. */
 const CHECK_MS = 5;
-/** The resolution of timers. */
 const TIMER_RESOLUTION_MS = 1;
-/** The most bytes that are held for one member. */
 const HELD_BYTES_MAX = 256 * 1024;
 const NOTHING: readonly WirePeerMessage[] = [];
 
@@ -44,9 +41,7 @@ export class HeldAppends {
     return this.#held.has(peer);
   }
 
-  /**
-   * Holds appends whose entries end at `lastIndex`. Returns false if the caller must send them, after any held ones.
-   */
+  /** Holds appends that end at `lastIndex`. Returns false if the caller must send them, after any held ones. */
   hold(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
     if (this.#options.maxMs === 0) return false;
     let held = this.#held.get(peer);

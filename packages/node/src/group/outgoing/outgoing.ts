@@ -43,7 +43,7 @@ export class Outgoing {
   readonly #quick: QuickFollowers;
   readonly #held: HeldAppends;
   readonly #notices = new CommitNotices((notices) => this.#send(notices));
-  /** Per-peer queues of appends that need a disk read. Reading a whole window at once would block other work (C5). */
+  /** Each peer's appends that need a disk read. They are read one at a time, so as not to block other work (C5). */
   readonly #fromDisk = new Map<ServerId, { waiting: number; last: Promise<void> }>();
   /** The total number of appends in `#fromDisk`. */
   #waiting = 0;
@@ -202,10 +202,7 @@ export class Outgoing {
 
 const NO_ENTRIES = Buffer.alloc(0);
 
-/**
- * Whether a read failed because the entries were replaced or compacted, or the log was closed. Such an error means that
- * the message is obsolete, not that the log is damaged (R17).
- */
+/** Whether a read failed only because the entries were replaced or compacted, or the log was closed (R17). */
 function isOutdated(error: unknown): boolean {
   return (
     error instanceof LogRangeError || error instanceof LogCompactedError || error instanceof WalClosedError

@@ -27,7 +27,6 @@ export interface ApplierOptions {
   readonly onResult: (index: LogIndex, term: Term, result: CommandResult | null) => void;
   /** Called after the results of each batch, with its last index, its number of entries and its size. */
   readonly onApplied: (index: LogIndex, entries: number, bytes: number) => void;
-  /** Reports the duration of a batch. */
   readonly onTook: (tookMs: number) => void;
   /** An entry that cannot be applied is a fatal error. It is never skipped (F4). */
   readonly onFailed: (error: unknown) => void;

@@ -13,10 +13,7 @@ export const FIRST_KEY = new Uint8Array(0);
 
 const SHOWN_BYTES = 64;
 
-/**
- * Describes the compared key range for a message, or returns "" if the check covered everything. `next` is this
- * replica's first key after the part, or null if there is none.
- */
+/** Describes the keys from `start` up to `next` (null: the end) for a message. Returns "" for all keys. */
 export function whereOf(start: Uint8Array, next: Uint8Array | null): string {
   if (start.length === 0)
     return next === null ? "" : `, in the keys up to ${shown(next)} or in the state other than keys`;

@@ -57,17 +57,14 @@ export class Checkpointer {
     if (isDue) void this.#start();
   }
 
-  /** A full disk accepts no entries, so it is checkpointed even without any, in case the log can now shrink (W12). */
+  /** When space is low, a checkpoint is taken even without new entries, in case the log can now shrink (W12). */
   tick(nowMs: number): void {
     const { hasSpare, policy } = this.#options;
     if (nowMs - this.#lastMs < this.#part * policy.checkpointIntervalMs) return;
     if (this.#entries > 0 || !hasSpare()) void this.#start();
   }
 
-  /**
-   * Takes a checkpoint of everything applied so far. Calls made during a checkpoint share the next one. Resolves with
-   * its index, or with null after a failure, which is fatal.
-   */
+  /** Takes a checkpoint, after any that is running. Resolves with its index, or with null after a fatal failure. */
   now(): Promise<LogIndex | null> {
     if (this.#running === null) return this.#start();
     this.#asked ??= this.#running.then(() => {

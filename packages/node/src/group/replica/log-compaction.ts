@@ -65,7 +65,7 @@ export class LogCompaction {
     );
   }
 
-  /** Deletes segments that a snapshot or crash left below the base. On a full disk no later compaction would (W12). */
+  /** Deletes leftover segments below the log's base, because a full disk may never see another compaction (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;

@@ -62,10 +62,7 @@ export async function recover(
   };
 }
 
-/**
- * Checks that node.json and the log agree on this server's id. With a different id, the server would wait for a leader
- * forever, or the other members would reject it as wiped.
- */
+/** Checks that node.json and the log agree on this server's id. With another id it could never rejoin. */
 function demandOwnLog(
   group: GroupId,
   { membersIndex, name, serverId: own }: NodeRecord,

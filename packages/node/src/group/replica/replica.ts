@@ -21,7 +21,6 @@ export class Replica {
   #live: { readonly store: Store; readonly machine: StateMachine } | null = null;
   #unopened: UnopenedStore | null = null;
   #damage: StoreCorruptError | null = null;
-  /** Set while the store is being replaced. */
   #exchanging: Promise<void> | null = null;
   /** Forwards `StateMachine.onHashCheck` from the current state machine. */
   onHashCheck: (point: HashPoint) => void = () => undefined;
@@ -91,7 +90,6 @@ export class Replica {
     return this.#live?.machine.users ?? null;
   }
 
-  /** The damage found in the store, or null. */
   get damage(): StoreCorruptError | null {
     return this.#damage;
   }

@@ -4,10 +4,7 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/**
- * The term used in messages about a snapshot that a member requested for healing. No leader has term 0, so older
- * versions ignore these messages.
- */
+/** The term in messages about a snapshot requested for healing. Older versions ignore it, as no leader has term 0. */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */

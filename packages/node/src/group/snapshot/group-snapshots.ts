@@ -120,7 +120,6 @@ export class GroupSnapshots {
     return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
   }
 
-  /** See `SnapshotReceiver.given`. */
   get given(): LogBase | null {
     return this.#receiver.given;
   }
@@ -143,7 +142,6 @@ export class GroupSnapshots {
     this.#giver.sender.stop();
   }
 
-  /** See `SnapshotSender.coveredFor`. */
   coveredFor(peer: ServerId): LogIndex | null {
     return this.#sender.coveredFor(peer);
   }

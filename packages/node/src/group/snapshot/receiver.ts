@@ -61,7 +61,9 @@ export class SnapshotReceiver {
   #incoming: Incoming | null = null;
   /** The complete snapshot, until it is installed or discarded. */
   #complete: Incoming | null = null;
-  /** Set during an installation and after a cancelled one. The files must stay, as the log may refer to them (S10). */
+  /**
+   * Set while an installation runs or after it is cancelled, because the log may refer to the snapshot's files (S10).
+   */
   #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
   #fetchedMs = 0;

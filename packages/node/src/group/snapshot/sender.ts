@@ -55,9 +55,7 @@ export class SnapshotSender {
     return this.#sentBytes;
   }
 
-  /**
-   * Returns the index of the snapshot being sent to `peer`, which will need the log after it. Null if there is none.
-   */
+  /** Returns the index of the snapshot being sent to `peer`, or null. The peer will need the log after it. */
   coveredFor(peer: ServerId): LogIndex | null {
     const follower = this.#followers.get(peer);
     return follower === undefined ? null : (follower.transfer?.base ?? follower.announced.base).index;
@@ -117,7 +115,6 @@ export class SnapshotSender {
     }
   }
 
-  /** Closes all streams. */
   stop(): void {
     for (const follower of this.#followers.values()) this.#close(follower);
     this.#followers.clear();

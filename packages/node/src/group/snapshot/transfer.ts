@@ -7,7 +7,6 @@ import type { Bandwidth } from "./bandwidth.js";
 /** The most unacknowledged chunks. This is enough to keep a connection busy, and bounds a stream's memory. */
 const WINDOW_CHUNKS = 8;
 
-/** The bounds of the retransmission timeout. */
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
 /** An acknowledgement shrinks the timeout by at most this factor, because they arrive in bursts after a silence. */
 const TIMEOUT_DECAY = 15 / 16;
@@ -37,7 +36,6 @@ export class Transfer {
   #closed = false;
   /** The time of the last acknowledgement. */
   #heardMs: number;
-  /** The time of the last retransmission. */
   #resentMs = 0;
   /** The retransmission timeout, which is about twice the time between acknowledgements. */
   #resendTimeoutMs = RESEND_TIMEOUT_MS.min;

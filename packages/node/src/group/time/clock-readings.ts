@@ -1,7 +1,7 @@
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { Configuration, ServerId } from "raft-ts";
 
-/** Bounds on a member's wall clock minus the leader's monotonic clock. They differ by the request's round trip. */
+/** A member's wall clock minus the leader's monotonic clock. The network delay makes it a range, not a value. */
 export interface ClockReading {
   readonly lowMs: number;
   readonly highMs: number;
@@ -17,7 +17,7 @@ export function agreedOffset(
   ownMs: number,
 ): number | null {
   const offsets = [...voters, ...outgoing].flatMap((voter) => readings.get(voter)?.lowMs ?? []);
-  // The leader's exact clock is tried first, then the others from the earliest, since an early time deletes nothing.
+  // The leader's own clock is tried first. The others are tried earliest first, since an early time deletes nothing.
   for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
     const agrees = (voter: ServerId): boolean => {
       const reading = readings.get(voter);

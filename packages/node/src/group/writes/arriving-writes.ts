@@ -9,7 +9,6 @@ const HOLD_MS_MAX = 3;
 const CROWD_WRITES = 8;
 /** The log accepts at most 512 MiB at a time, and a single write may take most of that. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
-/** The resolution of timers. */
 const TIMER_RESOLUTION_MS = 1;
 const TOO_LATE = overloaded("the write's deadline passed while it waited for a batch: nothing was done");
 

@@ -29,10 +29,7 @@ export interface ClientProposalOptions {
   readonly took: DurationHistogram;
 }
 
-/**
- * A client's write from admission to reply, kept in one object whose shape never changes. Its permit is returned to the
- * budget before the client is answered (C2, C3).
- */
+/** A client's write from admission to reply. Its permit is returned before the client is answered (C2, C3). */
 export class ClientProposal implements LogProposal, Permitted {
   bytes: number;
   command: Command;

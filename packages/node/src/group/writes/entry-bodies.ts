@@ -28,9 +28,7 @@ export class BadEntriesError extends Error {
   readonly code = "BAD_ENTRIES";
 }
 
-/**
- * Holds the bodies of proposed or received entries until the log takes them. The Raft core sees only their metadata.
- */
+/** Holds the bodies of new entries until the log takes them. The Raft core sees only their metadata. */
 export class EntryBodies {
   readonly #group: GroupId;
   /** Batches in order of arrival. Within a batch, the indexes are consecutive. */

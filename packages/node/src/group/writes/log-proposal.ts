@@ -19,10 +19,7 @@ export interface LogProposal extends Proposal {
   refused(refusal: RequestRefusal): void;
 }
 
-/**
- * Replaces a write's command with a copy. Its keys and values are views of the frame that they arrived in, so a write that
- * has to wait would otherwise keep the whole frame in memory.
- */
+/** Copies a write's command, whose keys and values would otherwise keep their whole network frame in memory. */
 export function detachFromFrame(write: { command: Command }): void {
   const copy = new Uint8Array(encodedSize(write.command, NO_SESSION));
   encodeInto(write.command, NO_SESSION, 0, copy, 0);

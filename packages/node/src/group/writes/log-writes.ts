@@ -2,7 +2,7 @@ import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 
-/** Long enough that an occasional slow sync causes no leadership transfer. Ticks do not count a paused process. */
+/** One slow sync must not cause a leadership transfer. Counting ticks excludes time when the process is paused. */
 const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {

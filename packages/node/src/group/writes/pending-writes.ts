@@ -31,10 +31,7 @@ export class PendingWrites {
     }
   }
 
-  /**
-   * Answers the write at `index`, which was just applied. If the terms differ, another leader's entry was committed
-   * there instead, and the write had no effect.
-   */
+  /** Answers the write at `index`. If the terms differ, another leader's entry replaced it and it had no effect. */
   applied(
     index: LogIndex,
     term: Term,
