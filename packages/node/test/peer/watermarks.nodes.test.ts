@@ -109,7 +109,7 @@ describe("floors (R27)", () => {
     await server("b", { term: 3, last: 10, commit: 8, progress: [{ id: "a", matchIndex: 10 }] }).save();
     const restarted = (): Watermarks => server("b", { term: 3, last: 10 });
     expect(verdict(restarted(), { term: 4, last: 8 })).to.equal(null);
-    expect(verdict(restarted(), { term: 4, last: 7 })).to.contain("had 8");
+    expect(verdict(restarted(), { term: 4, last: 7 })).to.contain("at index 8");
     const path = join(directory, "floors.json");
     writeFileSync(path, readFileSync(path, "utf8").replace('"index": 8', '"index": 9'));
     expect(verdict(restarted(), { term: 4, last: 7 })).to.equal(null);

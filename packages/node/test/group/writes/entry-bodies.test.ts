@@ -65,8 +65,8 @@ describe("The bodies of entries that came in one turn", () => {
 
   it("must be at hand when they are written", () => {
     const bodies = received([1, 5, 9, "a"], [1, 9, 10, "b"]);
-    expect(() => bodies.collect([run(1, 5, 11)])).to.throw("entry 10 of term 1 is at hand");
-    expect(() => bodies.collect([run(2, 5, 6)])).to.throw("entry 5 of term 2 is at hand");
-    expect(() => bodies.collect([run(1, 4, 6)])).to.throw("entry 4 of term 1 is at hand");
+    expect(() => bodies.collect([run(1, 5, 11)])).to.throw("entry 10 of term 1 is staged");
+    expect(() => bodies.collect([run(2, 5, 6)])).to.throw("entry 5 of term 2 is staged");
+    expect(() => bodies.collect([run(1, 4, 6)])).to.throw("entry 4 of term 1 is staged");
   });
 });
