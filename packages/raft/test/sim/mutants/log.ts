@@ -339,8 +339,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "no watermark",
     "data-dir/disk-space.ts",
     [
-      "  return left >= (before ? mark : mark * (1 + HYSTERESIS));",
-      "  return left >= 0 * (before ? mark : mark * (1 + HYSTERESIS));",
+      "  return left >= (before ? threshold : threshold * (1 + HYSTERESIS));",
+      "  return left >= 0 * (before ? threshold : threshold * (1 + HYSTERESIS));",
     ],
     "writes are taken until the disk is full",
     ["data-dir/disk-space.test.js"],
