@@ -195,10 +195,7 @@ export class Group {
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /**
-   * Handles a message outside Raft: snapshot data (R23), a state hash, an applied survey (R29) or a clock reading
-   * (F11).
-   */
+  /** Handles a non-Raft message: snapshot data (R23), a state hash, a survey (R29) or a clock reading (F11). */
   dataMessage(from: ServerId, message: DataMessage): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;
@@ -227,10 +224,7 @@ export class Group {
     return this.#stopped ? null : this.#parts.checkpointer.now();
   }
 
-  /**
-   * Transfers leadership to the most suitable member, if there is one (§3.10). Does nothing while another transfer is
-   * in progress, because the core's refusal would be mistaken for the failure of that transfer.
-   */
+  /** Transfers leadership (§3.10). A running transfer is left alone, since a second request would seem to fail it. */
   handOver(): void {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
   }
@@ -260,9 +254,7 @@ export class Group {
     this.#abandon();
   }
 
-  /**
-   * Stops accepting work, and fails each pending request with an error that says whether it may have taken effect (C4).
-   */
+  /** Stops accepting work. Each pending request fails with an error that says if it may have taken effect (C4). */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#parts.catchUp.drop();
@@ -272,9 +264,7 @@ export class Group {
     await this.#parts.checkpointer.idle();
   }
 
-  /**
-   * Fails the pending requests. Other members will still apply the writes, but this one cannot know the results (C1).
-   */
+  /** Fails the pending requests. Other members still apply the writes, but this one cannot know the results (C1). */
   #healingBegan(): void {
     this.#parts.writes.abandon();
     this.#parts.reads.abandon();
