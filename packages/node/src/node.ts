@@ -8,7 +8,7 @@ import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { Formation, whyNotFormed } from "./peer/formation.js";
 import { leave } from "./group/leave.js";
-import { tellOfRaisedLimit } from "./group/inflight-bytes.js";
+import { warnOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
 import { formatHostPort } from "./settings/host-port.js";
 import { httpRoutes } from "./http/http-routes.js";
@@ -164,7 +164,7 @@ export class Node implements RunningNode {
     }
     const peer = await this.#transport.listen();
     const client = await this.#frontend.listen();
-    tellOfRaisedLimit(this.#options, this.#logger);
+    warnOfRaisedLimit(this.#options, this.#logger);
     const { members } = this.#formation.record;
     tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
     if (this.#formation.formed) this.#formed();

@@ -107,7 +107,8 @@ export class Group {
   /** The number of ticks that may pass before anything in the group needs one. */
   get idleTicks(): number {
     const { duties, reads, writes } = this.#parts;
-    const isBusy = writes.size > 0 || reads.size > 0 || duties.isLooking || this.healing?.isUnderWay === true;
+    const isBusy =
+      writes.size > 0 || reads.size > 0 || duties.isScanning || this.healing?.isUnderWay === true;
     return isBusy ? 1 : idleTicksOf(this.status, this.pace);
   }
 

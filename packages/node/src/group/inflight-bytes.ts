@@ -20,7 +20,7 @@ export function inflightBytesMax(options: Sizes): number {
 }
 
 /** Logs a warning if `inflightBytesMax` had to raise the configured limit (C2). */
-export function tellOfRaisedLimit(options: NodeOptions, logger: Logger): void {
+export function warnOfRaisedLimit(options: NodeOptions, logger: Logger): void {
   const { appendInflightBytes } = options;
   const limitBytes = inflightBytesMax(options);
   if (limitBytes === appendInflightBytes) return;

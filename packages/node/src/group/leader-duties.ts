@@ -167,8 +167,8 @@ export class LeaderDuties {
   }
 
   /** True while a background search runs, whose result the next tick proposes. */
-  get isLooking(): boolean {
-    return this.#upkeep?.isLooking === true;
+  get isScanning(): boolean {
+    return this.#upkeep?.isScanning === true;
   }
 
   #dueUpkeep(machine: StateMachine): Command | null {

@@ -9,8 +9,8 @@ const readings = mutantsIn("group/time/clock-readings.ts", "group/time/cluster-c
 /** Errors in the leader's work on keys that expire, in the cluster's time, and in the gate of log format 6. */
 export const UPKEEP: readonly Mutant[] = [
   expiry("F9", "an election in an idle cluster gives keys their time anew", [
-    "nowMs - appliedMs >= tellMs",
-    "appliedMs - nowMs >= tellMs",
+    "nowMs - appliedMs >= intervalMs",
+    "appliedMs - nowMs >= intervalMs",
   ]),
   expiry("F9", "the leader overlooks a key whose put was under way", [
     "{ dueMs: appliedMs, key: NO_KEY }",

@@ -1,19 +1,19 @@
 import type { Command, DueKey, ExpiringKeys } from "@raftkv/fsm";
-import { BackgroundLook } from "./background-look.js";
+import { BackgroundScan } from "./background-scan.js";
 
 /** The most keys that one entry deletes. It delays the following writes by about a millisecond. */
 const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
-const LOOK_KEYS_MAX = 2_000;
+const SCAN_KEYS_MAX = 2_000;
 /** While a key is waiting to expire, a clock entry is proposed every 1% of the remaining time, within these bounds. */
-const TELL_MS_MIN = 200;
-const TELL_MS_MAX = 10_000;
+const CLOCK_ENTRY_MS_MIN = 200;
+const CLOCK_ENTRY_MS_MAX = 10_000;
 const NO_KEY = new Uint8Array();
 
 /** Finds expired keys in the background, and deletes them in small entries (F9). It lives for one leader's term. */
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
-  readonly look = new BackgroundLook();
+  readonly scan = new BackgroundScan();
   /** No expiring key sorts before this one. Scans start here, so that they do not keep skipping the same tombstones. */
   #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** The time of the next scan. A new leader scans immediately. */
@@ -30,17 +30,20 @@ export class KeyExpiry {
    * leader's elapsed time (F11), and `appliedMs` is the elapsed time of the last applied entry.
    */
   next(nowMs: number, appliedMs: number): Command | null {
-    if (this.look.isRunning) return null;
+    if (this.scan.isRunning) return null;
     if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };
     this.#nextMs = Math.min(this.#nextMs, this.#keys.takeEarliestMs());
     if (this.#nextMs === Infinity) return null;
     if (this.#nextMs <= nowMs) {
-      this.look.start(() => this.#find(nowMs, appliedMs));
+      this.scan.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
     // A new leader resumes from the last timestamp in the log. Without clock entries, an election would extend TTLs.
-    const tellMs = Math.min(TELL_MS_MAX, Math.max(TELL_MS_MIN, (this.#nextMs - nowMs) / 100));
-    return nowMs - appliedMs >= tellMs ? { kind: "clock" } : null;
+    const intervalMs = Math.min(
+      CLOCK_ENTRY_MS_MAX,
+      Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextMs - nowMs) / 100),
+    );
+    return nowMs - appliedMs >= intervalMs ? { kind: "clock" } : null;
   }
 
   #takeDue(): Uint8Array[] {
@@ -53,7 +56,7 @@ export class KeyExpiry {
 
   /** Any TTL that is set from now on expires after `appliedMs`, so the next scan can safely start there. */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
-    const { keys } = await this.#keys.between(this.#from, nowMs + 1, LOOK_KEYS_MAX);
+    const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;
     this.#from = first !== undefined && first.dueMs <= appliedMs ? first : { dueMs: appliedMs, key: NO_KEY };
     this.#due = keys;

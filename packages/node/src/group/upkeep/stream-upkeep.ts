@@ -1,16 +1,16 @@
 import type { Command, StreamReads } from "@raftkv/fsm";
-import { BackgroundLook } from "./background-look.js";
+import { BackgroundScan } from "./background-scan.js";
 
 /** The interval at which all streams are checked. A stream that needs no work costs no store read. */
 const ROUND_MS = 500;
 /** The most streams examined in one background read. */
-const LOOK_STREAMS_MAX = 32;
+const SCAN_STREAMS_MAX = 32;
 
 /** Applies retention limits, deletes trimmed chunks and ends abandoned streams. It lives for one leader's term. */
 export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
-  readonly look = new BackgroundLook();
+  readonly scan = new BackgroundScan();
   #roundAtMs = -Infinity;
   /** When the round finished, or null while it is in progress. */
   #roundEndMs: number | null = null;
@@ -29,7 +29,7 @@ export class StreamUpkeep {
    * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is monotonic.
    */
   next(nowMs: number): Command | null {
-    if (this.look.isRunning) return null;
+    if (this.scan.isRunning) return null;
     const command = this.#ready.shift();
     if (command?.kind === "streamUpkeep") {
       this.#sweeping.push(command.name);
@@ -48,7 +48,7 @@ export class StreamUpkeep {
       this.#sweeping = [];
       this.#names = this.#streams.needingUpkeep(this.#wallMs());
     }
-    if (this.#names.length > 0) this.look.start(() => this.#workOut(this.#names.splice(0, LOOK_STREAMS_MAX)));
+    if (this.#names.length > 0) this.scan.start(() => this.#workOut(this.#names.splice(0, SCAN_STREAMS_MAX)));
     return null;
   }
 

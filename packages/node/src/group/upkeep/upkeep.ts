@@ -19,8 +19,8 @@ export class Upkeep {
     this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
-  get isLooking(): boolean {
-    return this.#expiry.look.isRunning || this.#streams.look.isRunning;
+  get isScanning(): boolean {
+    return this.#expiry.scan.isRunning || this.#streams.scan.isRunning;
   }
 
   /**

@@ -1,7 +1,7 @@
 import { isStoreGone } from "./store-gone.js";
 
 /** Runs one store read at a time in the background, for a task that is polled and must not block. */
-export class BackgroundLook {
+export class BackgroundScan {
   #isRunning = false;
   #failure: { readonly error: unknown } | null = null;
 
@@ -11,9 +11,9 @@ export class BackgroundLook {
     return this.#isRunning;
   }
 
-  start(look: () => Promise<void>): void {
+  start(scan: () => Promise<void>): void {
     this.#isRunning = true;
-    void look()
+    void scan()
       .catch((error: unknown) => {
         if (!isStoreGone(error)) this.#failure = { error };
       })
