@@ -13,7 +13,7 @@ import type { ClientCall, LocalMember } from "./local-member.js";
 
 export interface ReadSpec<Result> {
   readonly linearizable: boolean;
-  /** A large read is scheduled in turn with other clients' range reads. */
+  /** Large reads from different clients take turns. */
   readonly isLarge: boolean;
   /** The keys that the user must be allowed to read. If omitted, the read requires the root role. */
   readonly needs?: Read<Result>["needs"];
@@ -29,7 +29,7 @@ const SKIPPED = Symbol("the call was canceled before the read");
 
 type Settle<Result> = (resolve: (result: Result) => void, fail: (status: Status) => void) => void;
 
-/** Runs a call's requests one at a time. They reject with a `StatusError`, even on cancel, so `finally` always runs. */
+/** Runs a call's requests one at a time. A request that fails or is canceled rejects with a `StatusError`. */
 export class Caller {
   readonly member: LocalMember;
   readonly link: ServiceConnection;
@@ -58,7 +58,6 @@ export class Caller {
     this.#fail?.(CANCELED);
   }
 
-  /** Waits for the operation that `begin` starts, or until the call is canceled. */
   wait<Result>(begin: Settle<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const fail = (status: Status): void => reject(new StatusError(status));
@@ -126,7 +125,10 @@ export class Caller {
   }
 }
 
-/** Returns a `StatusError` as a result: it depends on the state read, so it needs the same lease check (R19). */
+/**
+ * Runs the read and returns a `StatusError` instead of throwing it. An error such as "compacted" depends on the state
+ * that was read, so it must pass the same lease check as any other result (R19).
+ */
 function runCatching<Result>(
   spec: ReadSpec<Result>,
   data: ServiceData,
@@ -168,7 +170,6 @@ export function statusOfFailure(member: LocalMember, error: unknown): Status {
   return ownError(STATUS.internal, "internal error: see the node's log");
 }
 
-/** Creates a unary route from an async function that returns the response. */
 export function asyncRoute<Request, Response>(
   member: LocalMember,
   method: Method<Request, Response, "unary">,

@@ -124,7 +124,6 @@ export function statusOf(
   }
 }
 
-/** Translates a command's rejection by the state machine to a gRPC status. */
 export function statusOfRefused({ code, facts }: ResultOf<"refused">): Status {
   const named = Object.entries(facts).map(([name, value]) => `: ${name} is ${String(value)}`);
   const what =

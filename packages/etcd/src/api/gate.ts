@@ -8,9 +8,9 @@ import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
 import type { LocalMember } from "./local-member.js";
 
 /**
- * A stream that requires a leader survives this many election timeouts without one, because clientv3 abandons a watch
- * on "no leader". New streams get the same grace period, since a dead leader's clients reconnect to the other members
- * just when those have no leader.
+ * A stream that requires a leader fails only after this many election timeouts without a leader, because clientv3
+ * abandons a watch on "no leader". New streams get the same grace period: when a leader dies, its clients reconnect to
+ * the other members while the election is still in progress.
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const CHECK_INTERVAL_MS = 250;
@@ -18,7 +18,7 @@ const CHECK_INTERVAL_MS = 250;
 /** Applies the checks that etcd makes before every call: the `hasleader` header and the limits on learners. */
 export class Gate {
   readonly #member: LocalMember;
-  /** The streams that set `hasleader`. Their services release their resources in `onCancel`. */
+  /** The open streams that set the `hasleader` header. */
   readonly #leaderRequiredStreams = new Set<Call<unknown>>();
   /** New streams that are held until a leader is known, because their first read would otherwise fail. */
   readonly #deferred = new Map<Call<unknown>, () => void>();
@@ -27,7 +27,6 @@ export class Gate {
   #isLeaderLost = false;
   #nextCheckMs = 0;
   #isLearner = false;
-  /** Cached so that a typical call does not have to query the node. */
   #hasLeader = false;
 
   constructor(member: LocalMember) {

@@ -38,7 +38,7 @@ export class LocalMember {
     return this.#machine;
   }
 
-  /** The service connection for requests that have no client or must outlive it. `as` sets the user. */
+  /** The service connection for requests that have no client or must outlive their client. */
   get ownLink(): ServiceConnection {
     this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
     return this.#ownLink;

@@ -21,7 +21,7 @@ const ACCESSES: readonly Permission["access"][] = ["read", "write", "readwrite"]
 const FIRST_KEY = Uint8Array.of(0);
 const TO_THE_END = Uint8Array.of(0);
 
-/** Maps error codes whose meaning depends on the call to etcd's errors. */
+/** Maps the node's error codes to etcd's errors, for codes whose meaning depends on the call. */
 type ErrorOverrides = Readonly<Record<string, Status>>;
 
 export function authRoutes(member: LocalMember): Route[] {

@@ -45,7 +45,7 @@ export class Identities {
     return login instanceof Promise ? login.then((found) => this.#ofLogin(found)) : this.#ofLogin(login);
   }
 
-  /** Keeps the token alive. As in etcd, a request on an open stream counts as a use of the stream's token. */
+  /** Postpones the token's expiry. As in etcd, every request on an open stream counts as a use of the token. */
   noteUse(token: string | null): void {
     if (token !== null) void this.#auth.ofToken(this.own.login, token);
   }

@@ -10,7 +10,7 @@ import type { Identity } from "./identities.js";
 
 /**
  * Identifies the user before a call reaches its service, and rejects the call if it lacks a required login or the root
- * role. The identity is stored in the call, and the node later checks key permissions against it.
+ * role. The identity is stored in the call, so that the node can check the user's key permissions later.
  */
 export function guardLogin(member: LocalMember, route: Route): Route {
   const { auth } = member.node;
@@ -18,7 +18,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   // If the operator restricts the node's own status to root, etcd's Status call is restricted too.
   const isRootOnly = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
   const listed = isRootOnly ? "root" : (needs[route.method.path] ?? "root");
-  // etcd rejects watches individually and keeps the stream open.
+  // Anybody may open a watch stream, because etcd rejects individual watches and keeps the stream open.
   const need = route.method === Watch.Watch ? "anybody" : listed;
 
   const refusalOf = ({ login, proof }: Identity): Status | null => {
@@ -31,7 +31,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   /** Returns null if the call can proceed immediately, otherwise a promise of whether it may proceed. */
   const admit = (call: Call<unknown>): Promise<boolean> | null => {
     const token = tokenOf(call);
-    // A token is resolved even while authentication is off, since it may be on when the call is authorized.
+    // Resolve a token even while authentication is off: it may be turned on before the call is authorized.
     if (token === null && !auth.enabled) return null;
     const found = member.identitiesOf(call).of(token);
     if (found instanceof Promise || refusalOf(found) !== null) return admitLater(call, found);

@@ -6,7 +6,7 @@ import { NO_BYTES } from "../wire/index.js";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Validates a new password and returns its bytes. The node itself rejects an empty one. @throws {StatusError} */
+/** Validates a new password and returns its bytes. Empty passwords are left to the node. @throws {StatusError} */
 export function newPasswordOf(request: {
   readonly password: string | Buffer;
   readonly hashedPassword: string;
@@ -19,7 +19,10 @@ export function newPasswordOf(request: {
     : invalid(`a password must be at most ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/** Returns a login's password and, if different, the bytes that 0.2.0 would have hashed. @throws {StatusError} */
+/**
+ * Returns the password's bytes. If 0.2.0 would have hashed different bytes, those are `legacyForm`.
+ * @throws {StatusError}
+ */
 export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
   if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
   const password = bytesOf(given) ?? NO_BYTES;

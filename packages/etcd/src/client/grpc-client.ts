@@ -58,7 +58,6 @@ export class GrpcClient {
     return new GrpcStream(method, stream);
   }
 
-  /** Closes the connection and aborts all calls. */
   close(): void {
     this.#session.destroy();
   }

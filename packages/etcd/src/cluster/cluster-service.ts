@@ -77,7 +77,10 @@ function addressOf(urls: readonly string[]): string {
   return addresses[0] ?? refuse(BAD_URLS);
 }
 
-/** An empty name means "not started" to etcd's clients. A witness lists no client URL, or clients would use it. */
+/**
+ * Converts a member to etcd's form, in which an empty name means "not started". A witness is listed without a client
+ * URL, so that clients do not connect to it.
+ */
 function toMember({ node: { options } }: LocalMember, info: MemberInfo): Member {
   const url = (address: string, certificates: unknown): string =>
     `${certificates === null ? "http" : "https"}://${address}`;

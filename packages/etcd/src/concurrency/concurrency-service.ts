@@ -28,7 +28,7 @@ import {
 
 /** Implements the services `v3lockpb.Lock` and `v3electionpb.Election`. */
 export function concurrencyRoutes(member: LocalMember): Route[] {
-  // etcd serves these calls through an internal client, which drops an error's code and keeps its message.
+  // Most errors get the code `unknown`, because etcd's own lock and election services keep only an error's message.
   const serve: typeof asyncRoute = (_member, method, answer) =>
     asyncRoute(member, method, (request, caller, call) =>
       answer(request, caller, call).catch((error: unknown) => {
@@ -53,7 +53,7 @@ export function concurrencyRoutes(member: LocalMember): Route[] {
         const { createRevision: rev, key, lease } = waiter;
         const leader = { name: request.name, key, rev, lease };
         if (hasOtherValue) await proclaim(caller, leader, request.value);
-        // Unlike etcd, we do not report a candidate whose lease has expired as elected: there would be two leaders.
+        // Unlike etcd, reject a candidate whose lease has expired. Electing it could result in two leaders.
         if ((await waitForTurn(caller, waiter)) === null) fail("election: not leader");
         return { header: member.header(waiter.revision), leader };
       }),

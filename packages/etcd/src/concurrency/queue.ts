@@ -16,7 +16,7 @@ import { refuseUnderAlarm } from "../maintenance/alarms.js";
 import { PutRequest } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/** The TTL of the lease that is granted to a waiter that supplies none. */
+/** The TTL of the lease that is granted to a waiter without a lease. */
 const TTL_SECONDS = 60;
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -64,7 +64,7 @@ export async function withWaiter<Result>(
   const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
   const prefix = prefixOf(name);
   const key = concatUnpooled(prefix, lease.toString(16));
-  // These writes must outlive a cancel, because an orphaned key would block the queue until its lease expires.
+  // The writes must complete even if the call is canceled. An orphaned key blocks the queue until its lease expires.
   const detached = caller.detached();
   const { createRevision, hasOtherValue, revision } = await enqueue(detached, key, value, lease);
   try {
@@ -75,7 +75,7 @@ export async function withWaiter<Result>(
   }
 }
 
-/** Creates the key if it is missing. No part of the result is retained, since the caller may wait for days (C7). */
+/** Creates the key if it is missing. Returns no buffers, since a waiter could pin them for days (C7). */
 async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
@@ -97,7 +97,7 @@ export async function dequeue(caller: Caller, key: Uint8Array, createRevision: n
   return (await caller.write({ kind: "txn", compares, then, else: [] })).revision;
 }
 
-/** Waits until the waiter is first in the queue and returns that revision, or null if its own key was deleted. */
+/** Returns the revision at which the waiter became first in the queue, or null if the waiter's key was deleted. */
 export async function waitForTurn(caller: Caller, waiter: Waiter): Promise<number | null> {
   for (;;) {
     const { before, isQueued, revision } = await findPredecessor(caller, waiter);
@@ -107,7 +107,7 @@ export async function waitForTurn(caller: Caller, waiter: Waiter): Promise<numbe
   }
 }
 
-/** Finds the waiter's predecessor. The entries are not returned, because they keep whole pages in memory (C7). */
+/** Returns a copy of the predecessor's key, because the entries themselves keep whole pages in memory (C7). */
 async function findPredecessor(caller: Caller, waiter: Waiter) {
   const { entries, revision } = await readQueueEnds(caller, waiter.prefix, waiter.createRevision);
   const before = entries.findLast(({ createRevision }) => createRevision < waiter.createRevision);
@@ -163,7 +163,8 @@ export async function watchUntil(
     // The caller's next read will report the denial.
     denied: end,
   });
-  // A node sends no events while it repairs its store. The next read then fails, and the client tries another member.
+  // A node sends no events while it repairs its store, so stop waiting. The caller's next read then fails, and the
+  // client tries another member.
   const timer = setInterval(() => {
     if (caller.member.node.data() === null) end();
   }, CHECK_INTERVAL_MS);

@@ -4,7 +4,6 @@ import type { Field, Id, MessageType } from "../wire/schema.js";
 const BASE64 = /^[\w+/-]*={0,2}$/;
 const INTEGER = /^-?\d{1,20}$/;
 
-/** Caches each message type's fields by name, in both snake_case and camelCase. */
 const NAMES = new WeakMap<MessageType<unknown>, ReadonlyMap<string, Field>>();
 
 function fieldsOf(type: MessageType<unknown>): ReadonlyMap<string, Field> {

@@ -12,7 +12,7 @@ import { JsonPieces } from "./json-pieces.js";
 import { JsonReader } from "./json-reader.js";
 import { toJson } from "./to-json.js";
 
-/** The processing cost of one JSON byte and of one message, both measured in protobuf bytes. */
+/** The CPU cost of one JSON byte and of one message. The unit is the cost of one protobuf byte. */
 const WORK_OF_BYTE = 4;
 const MESSAGE_WORK_BYTES = 1024;
 /** A JSON request may be this many times the protobuf size limit, since base64 alone adds a third. */
@@ -22,7 +22,6 @@ const JSON_FACTOR = 2;
 export interface GatewayCarrier extends ServedConnection {
   /** Records that body bytes arrived, and the cost of processing them. */
   bodyReceived(bytes: number, workBytes: number): void;
-  /** Resumes or pauses reading a request's body. */
   read(request: IncomingMessage, isWanted: boolean): void;
 }
 
@@ -58,7 +57,7 @@ export class GatewayCall extends ServedCall {
     return this.#reader.keptBytes;
   }
 
-  /** Whether the client owes more of the body. A client may stay idle indefinitely between a stream's messages. */
+  /** Whether the server is waiting for more of the body. The idle time between a stream's messages does not count. */
   get isAwaitingBytes(): boolean {
     if (this.#hasBodyEnded || this.#request.isPaused()) return false;
     return this.method.kind !== "duplex" || this.#reader.length > 0;

@@ -7,13 +7,12 @@ import { gatewayCallOf } from "./gateway-request.js";
 
 /** Turns the requests on one HTTP/1.1 connection into calls. */
 export class GatewayConnection extends ServedConnection {
-  /** The unfinished responses. Node.js buffers all but the first outside the socket. */
+  /** The unfinished responses. Only the first writes to the socket, and Node.js buffers the others separately. */
   readonly #responses = new Set<ServerResponse>();
   /** The latest request, which is the only one whose body can still be arriving. */
   #request: IncomingMessage | null = null;
   #call: GatewayCall | null = null;
   #wantsBody = true;
-  /** The time since which the server has been waiting for more of the request body. */
   #bodyWaitSinceMs = this.nowMs;
   #isClosing = false;
 
@@ -33,7 +32,6 @@ export class GatewayConnection extends ServedConnection {
   /** Always 0, because a connection has few concurrent requests and each stream applies its own backpressure. */
   protected readonly backlogBytes = 0;
 
-  /** `served` is undefined if the request's path has no route. */
   serve(request: IncomingMessage, response: ServerResponse, served: ServedRoute | undefined): void {
     this.nowMs = performance.now();
     this.#bodyWaitSinceMs = this.nowMs;

@@ -27,7 +27,7 @@ export class Http2Exchange implements StreamListener {
   readonly #host: ExchangeHost;
   readonly #stream: Stream;
   readonly #headBytes: number;
-  /** Buffers the body until it is read, so that many tiny frames do not become as many objects. */
+  /** Collects the unread body in one buffer, which avoids one object per frame when frames are tiny. */
   readonly #received = new ByteQueue();
   #isWanted = false;
   hasBegun = false;
@@ -47,7 +47,7 @@ export class Http2Exchange implements StreamListener {
     return this.#headBytes + this.#received.capacity + this.request.readableLength;
   }
 
-  /** Starts the handler, but waits for a short unary body first: some clients treat an early response as a failure. */
+  /** Starts the handler. A short unary body must arrive first, since some clients fail on an early response. */
   begin(): void {
     const { bodyBytesLeft, hasRequestEnded, receiveWindow } = this.#stream;
     const isStream = this.#host.mayStream && bodyBytesLeft === null;
@@ -116,7 +116,7 @@ class Response extends EventEmitter {
   readonly #stream: Stream;
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
-  /** Delays an error response until a body of known length has arrived. Otherwise curl reports a broken stream. */
+  /** The delayed writes of an error response. curl reports a broken stream if the error precedes the body's end. */
   #heldBack: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {
@@ -135,7 +135,7 @@ class Response extends EventEmitter {
     return this.#heldBack !== null;
   }
 
-  /** Requests the rest of a rejected request's body or, once the body has ended, sends the delayed error. */
+  /** Lets the client finish sending a rejected request's body, and sends the delayed error once the body has ended. */
   bodyWasDropped(): void {
     const stream = this.#stream;
     if (2 * stream.receiveWindow < this.#windowBytes) this.#streams.grant(stream, this.#windowBytes);

@@ -6,7 +6,7 @@ import type { DecodeLimits } from "../wire/schema.js";
 const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
-/** A comma counts as a fraction of a part toward `DecodeLimits.parts`, since it may only separate two fields. */
+/** The weight of a comma in the `DecodeLimits.parts` count. It is low because most commas just separate fields. */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
 /** An integer with this many digits may exceed 2^53. */
@@ -22,7 +22,6 @@ export class JsonReader {
   #parts = 0;
   #isInString = false;
   #isWhole = false;
-  /** The offset at which the current number starts. */
   #numberAt = 0;
   /** The start and end offsets of long integers, which `JSON.parse` would round. */
   #longIntegers: number[] = [];
@@ -78,7 +77,7 @@ export class JsonReader {
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
-    // Invalid UTF-8 becomes a lone surrogate, so that such a password cannot match one that contains U+FFFD.
+    // Turn invalid UTF-8 into lone surrogates. Otherwise an invalid password could match one that contains U+FFFD.
     const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;

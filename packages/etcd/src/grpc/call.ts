@@ -8,7 +8,7 @@ import type { Status } from "./status.js";
 /** A client connection. The object stays the same for the connection's lifetime, so it can be a map key. */
 export interface Connection {
   readonly remote: string;
-  /** Provides the addresses and any TLS client certificate. Services must not read from it or write to it. */
+  /** Use the socket only for its addresses and TLS client certificate, never for reading or writing. */
   readonly socket: Socket;
   /** The number of response bytes, over all calls, that are still buffered in this process. */
   readonly unsentBytes: number;
@@ -16,7 +16,7 @@ export interface Connection {
   readonly kept: KeptAccount;
   /** A slot for the services' own state, initially null. */
   context: unknown;
-  /** While the connection is full, no requests are dispatched. Pings and cancellations are still handled. */
+  /** While the connection is marked as full, no requests are dispatched. Pings and cancellations still work. */
   setFull(isFull: boolean): void;
   /** Calls the listener once when the connection closes, after all its calls have been canceled. */
   whenClosed(listener: () => void): void;
@@ -45,7 +45,7 @@ export interface Call<Response> {
   metadata(name: string): string | null;
   /** Sends the final response and ends the call. The response is encoded before this method returns. */
   reply(response: Init<Response> | Encoded): void;
-  /** Like `reply`, for a response that is already encoded in pieces. They are not copied and must not change. */
+  /** Like `reply`, for a response that is already encoded. The pieces are not copied and must not be modified. */
   replyInPieces(pieces: readonly Uint8Array[]): void;
   /** Starts a single response of `bytes` bytes. Pass each piece to the returned `send` function, then call `end`. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean;

@@ -2,15 +2,15 @@ import type { Socket } from "node:net";
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/** After this many election timeouts without a leader, the node serves calls anyway, since some (Status) need none. */
+/** After this many election timeouts, calls are served even without a leader. Status, for one, needs no leader. */
 const ELECTIONS_MAX = 3;
 
 type Times = Pick<ResolvedNodeOptions, "electionTimeoutMs" | "requestTimeoutMs">;
 
 /**
  * Holds new gRPC connections until the node has loaded its data and found a leader, as etcd does. Clients see the node
- * as still connecting, so they wait or use another member. An error would instead reach the application and permanently
- * end clientv3's watches.
+ * as still connecting, so they wait or use another member. If the node returned an error instead, clientv3 would pass
+ * the error to the application and permanently close its watches.
  */
 export class EarlyConnections {
   readonly #times: Times;
@@ -22,7 +22,7 @@ export class EarlyConnections {
     this.#times = times;
   }
 
-  /** Calls `serve` at startup, or after the request timeout so the client gets an error. Skips destroyed sockets. */
+  /** Calls `serve` once the node has started or the request timeout has passed, unless the socket is closed by then. */
   whenStarted(socket: Socket, serve: () => void): void {
     if (this.#hasStarted) {
       serve();
@@ -47,7 +47,6 @@ export class EarlyConnections {
     if (node.leader !== null || isLate) this.release();
   }
 
-  /** Releases all held connections, because the node has started or is shutting down. */
   release(): void {
     this.#hasStarted = true;
     for (const proceed of this.#waiting) proceed();

@@ -17,10 +17,10 @@ import type { Status } from "./status.js";
 
 /** Only header bytes beyond this size count as retained memory. Typical headers are shared with the HPACK table. */
 const USUAL_HEADER_BYTES = 1024;
-/** The fixed cost of processing one stream message, measured in payload bytes. */
+/** The fixed CPU cost of one stream message. The unit is the cost of one payload byte. */
 const MESSAGE_WORK_BYTES = 1024;
 
-/** A gRPC call on one HTTP/2 stream. It splits the data into messages and grants more window as it dispatches them. */
+/** A gRPC call on one HTTP/2 stream. Flow-control window is granted as the stream's messages are dispatched. */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
   readonly connection: GrpcConnection;
   readonly isGateway = false;
@@ -156,7 +156,6 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return false;
   }
 
-  /** Checks a message's size, and cancels the call if the message is too large. */
   #fits(bytes: number): boolean {
     const { messageBytes } = this.connection.shared.limits;
     if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));

@@ -192,7 +192,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       if (refusal !== null)
         response.writeHead(403, { "content-type": "text/plain" }).end(`${refusal.message}\n`);
       else if (served !== null) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
-      // A queued page no longer counts toward the request limit, so a client that does not read must be cut off here.
+      // The request limit does not cover unsent pages, so abort the response if the client is not reading them.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
       else this.host.page(request.resume(), response);
     };

@@ -12,7 +12,6 @@ const SHORT_LIVED: ReadonlySet<Method> = new Set([...Object.values(KV), ...Objec
 
 const SIZED_FIELDS = new WeakMap<MessageType<unknown>, readonly Field[]>();
 
-/** Returns the fields of variable size, which are all but numbers and booleans. */
 function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
   let fields = SIZED_FIELDS.get(type);
   if (fields === undefined) {
@@ -24,9 +23,8 @@ function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
 }
 
 /**
- * Checks each field of a decoded request against its size limit, and copies byte fields so that no service pins a
- * socket chunk or a decompressed message (C7). It is driven by the message schema, so it covers new calls
- * automatically.
+ * Checks each field of a decoded request against its size limit. Byte fields are copied, so that no service pins a
+ * socket chunk or a decompressed message (C7). The fields come from the schema, so new calls need no code here.
  */
 export class KeptRequest {
   bytes = 0;

@@ -2,9 +2,9 @@ import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { Http2Limits } from "../http2/connection.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
-/** Like etcd, gRPC accepts this much beyond the write limit, so that an oversized write gets etcd's own error. */
+/** The transport accepts this much beyond the write limit, so that an oversized write gets etcd's usual error. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** This limit only protects the stack. The services allow far less nesting (a nested transaction uses two levels). */
+/** This limit only protects the stack. The services enforce a much lower limit on nested transactions. */
 const DEPTH_MAX = 256;
 
 /** The services enforce much lower limits on user names, passwords and URLs. */
@@ -23,7 +23,7 @@ export interface ServerLimits {
   readonly decode: DecodeLimits;
   /** The maximum protobuf size of one request. */
   readonly messageBytes: number;
-  /** The total size of long messages (larger than a stream window) admitted per connection. One is always admitted. */
+  /** The total size of the long messages that a connection may receive at once. See `LongMessages`. */
   readonly longMessagesBytes: number;
   /** A connection's requests are not dispatched while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;

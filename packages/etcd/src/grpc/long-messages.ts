@@ -1,12 +1,12 @@
-/** A call that is about to receive a long message. */
 export interface LongReceiver {
   /** Called when the receiver is admitted after waiting. */
   onRoom(): void;
 }
 
 /**
- * Admits one connection's long messages a few at a time. Clients interleave the frames of their streams, so hundreds of
- * large puts would otherwise all be buffered almost completely before the first could be dispatched.
+ * Admits a connection's long messages (those larger than a stream window) a few at a time, but always at least one.
+ * Clients interleave the frames of their streams. Without this limit, hundreds of large puts could be almost fully
+ * buffered before the first was complete.
  */
 export class LongMessages {
   readonly #bytesMax: number;
@@ -18,7 +18,7 @@ export class LongMessages {
     this.#bytesMax = bytesMax;
   }
 
-  /** Returns whether the receiver may receive its message now. If not, `onRoom` is called later. Safe to repeat. */
+  /** Returns whether the message may be received now. If not, `onRoom` is called later. The call is idempotent. */
   admits(receiver: LongReceiver, bytes: number): boolean {
     if (this.#admitted.has(receiver)) return true;
     if (this.#waiting.size === 0 && this.#take(receiver, bytes)) return true;

@@ -4,7 +4,7 @@ import { STATUS, StatusError } from "./status.js";
 /** Each message is preceded by a one-byte compression flag and a four-byte length. */
 export const PREFIX_BYTES = 5;
 
-/** Decompresses a message per its `grpc-encoding`. @throws {StatusError} with grpc-go's texts, which clients expect. */
+/** Decompresses a message. @throws {StatusError} with grpc-go's error messages, which clients expect. */
 export function decompressed(bytes: Buffer, flag: number, encoding: string | null, bytesMax: number): Buffer {
   if (flag !== 1) throw failure(STATUS.internal, `received unexpected payload format ${flag}`);
   if (encoding === null || encoding === "identity")

@@ -7,7 +7,7 @@ const MESSAGE_CHARACTERS_MAX = 800;
 export const RESPONSE_HEADERS = encodeHeaders({ ":status": "200", "content-type": "application/grpc" });
 const SUCCESS = encodeHeaders({ "grpc-status": "0" });
 
-/** Encodes a call's trailers (a null status is success). If nothing was sent yet, they include the response headers. */
+/** Encodes a call's trailers, preceded by the headers if none were sent yet. A null status means success. */
 export function trailersOf(status: Status | null, hasResponded: boolean): Buffer {
   const trailers =
     status === null

@@ -8,13 +8,13 @@ import type { ServedRoute } from "./served-route.js";
 import { DEADLINE_EXCEEDED, STATUS, StatusError } from "./status.js";
 import type { Status } from "./status.js";
 
-/** A stream's requests are not dispatched while this much is unread, since each may produce another response. */
+/** A stream stops dispatching requests while the client has this many response bytes left to read. */
 const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The work charged for canceling, rejecting or opening a stream, which the node's request quotas do not cover. */
+/** The work charged for opening, rejecting or canceling a stream. The node's request quotas ignore these actions. */
 export const CALL_WORK_BYTES = 8 * 1024;
 
-/** A canceled request smaller than this is released from the memory account immediately, to save a timer. */
+/** Below this size, a canceled request's memory is released immediately, because a timer is not worth its cost. */
 const LINGERING_BYTES_MIN = 4 * 1024;
 
 /** The base class of gRPC and gateway calls. It dispatches requests to the handler and ends the call exactly once. */
@@ -25,7 +25,6 @@ export abstract class ServedCall implements Call<unknown> {
   readonly method: Method;
   readonly deadlineMs: number;
   isOver = false;
-  /** The call's index in its connection's `Roster`. */
   rosterIndex = -1;
   requestBytes = 0;
   context: unknown = null;

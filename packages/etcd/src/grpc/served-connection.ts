@@ -13,7 +13,7 @@ import type { Status } from "./status.js";
 
 /** Work is reported to the node in steps of this size, which is a socket's allowance per event-loop turn. */
 const WORK_STEP_BYTES = 32 * 1024;
-/** A client with more waiting calls than this is not waiting for responses, so it is read more slowly. */
+/** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */
 const USUAL_WAITING_CALLS = 2048;
 const WAITING_WORK_BYTES = 2048;
 /** The lower backlog limit that applies while the total unread data of all clients is high. */
@@ -46,7 +46,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   /** The calls that are waiting to dispatch a request, in arrival order. */
   readonly #waiting = new Set<ServedCall>();
   readonly #progress = new LinkProgress();
-  /** The time since which the socket has accepted none of its pending output. */
+  /** The last time that the socket made progress or had nothing to send. */
   #stuckSinceMs = this.nowMs;
   #closeListeners: (() => void)[] | null = [];
   #pumped: ServedCall | null = null;
@@ -67,7 +67,6 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   /** The unsent bytes that are not subject to any handler's backpressure. */
   protected abstract readonly backlogBytes: number;
 
-  /** See `ProtocolHandler.isAnswering`. */
   get isAnswering(): boolean {
     return [...this.calls.all()].some(
       ({ method }) => method.kind === "unary" && method !== Lock.Lock && method !== Election.Campaign,

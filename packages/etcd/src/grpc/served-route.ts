@@ -3,7 +3,7 @@ import { STATUS } from "./status.js";
 
 const CODE_NAMES = Object.keys(STATUS);
 
-/** A route, with a count of its finished calls for each status code. */
+/** A route that counts its finished calls by status code. */
 export class ServedRoute {
   readonly route: Route;
   readonly #counts = new Float64Array(CODE_NAMES.length);

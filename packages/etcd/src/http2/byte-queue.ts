@@ -1,6 +1,6 @@
 const NOTHING = Buffer.alloc(0);
 
-/** A byte buffer that copies its input, so it never pins a socket chunk, and never overwrites, so views stay valid. */
+/** A FIFO of bytes. Input is copied, so no socket chunk is pinned. Bytes are never overwritten, so views stay valid. */
 export class ByteQueue {
   #bytes = NOTHING;
   #from = 0;
@@ -14,7 +14,7 @@ export class ByteQueue {
     return this.#bytes.length;
   }
 
-  /** `expectedBytes` is the queue's final length, if known. It avoids over-allocation. */
+  /** Pass the queue's final length as `expectedBytes`, if known, to avoid over-allocation. */
   append(bytes: Buffer, from: number, to: number, expectedBytes = Infinity): void {
     if (to - from > this.#bytes.length - this.#to) {
       const { length } = this;

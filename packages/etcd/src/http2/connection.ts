@@ -26,9 +26,9 @@ import type { StreamCount } from "./streams.js";
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 /** Reading pauses when this much output is unsent, because headers and acknowledgements are not flow-controlled. */
 const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
-/** The fixed cost of processing one frame, measured in payload bytes. */
+/** The fixed CPU cost of one frame. The unit is the cost of one payload byte. */
 const FRAME_WORK_BYTES = 128;
-/** Control frames are charged more, because the node's request limits do not slow down their sender. */
+/** Control frames are charged more, because the node's request limits do not apply to them. */
 const CONTROL_WORK_BYTES = 512;
 const NOTHING = Buffer.alloc(0);
 
@@ -38,14 +38,14 @@ export interface Http2Limits {
   /** The initial receive window of each stream. */
   readonly windowBytes: number;
   readonly controlFrames: number;
-  /** The time the client has to send its SETTINGS after the preface, and to close after our last frame. */
+  /** How long the client may take to send its first SETTINGS, or to close the connection after our last frame. */
   readonly handshakeMs: number;
 }
 
 export interface Http2Events {
   /** Handles a new request and may respond synchronously. Returns null to ignore the rest of the request. */
   onRequest(stream: Stream, head: RequestHead): StreamListener | null;
-  /** Reports the cost of a frame, measured in payload bytes. The callback may call `hold`. */
+  /** Reports the CPU cost of a frame. The callback may call `hold`. */
   onWork(bytes: number): void;
   /** Called when frames are waiting for `flush`. */
   onDirty(): void;
@@ -60,7 +60,6 @@ export interface Http2Events {
 /** The server side of an HTTP/2 connection (RFC 9113), without push or priorities. Respond through `streams`. */
 export class Http2Connection {
   readonly streams: Streams;
-  /** The monotonic time at which bytes were last received. */
   lastReadAtMs = performance.now();
   readonly #socket: Duplex;
   readonly #limits: Http2Limits;
@@ -111,7 +110,7 @@ export class Http2Connection {
     return this.#writer.unsentBytes + this.streams.sender.queuedBytes;
   }
 
-  /** Like `unsentBytes`, but without the queued data of unfinished responses, whose writers wait for `onWritable`. */
+  /** Like `unsentBytes`, but excludes the queues of unfinished responses, which have their own backpressure. */
   get backlogBytes(): number {
     return this.#writer.unsentBytes + this.streams.sender.endedBytes;
   }
@@ -143,7 +142,6 @@ export class Http2Connection {
     this.#read(head);
   }
 
-  /** Suspends or resumes the handling of frames. */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
     if (isHeld) this.#pauseOrResume();
@@ -213,12 +211,12 @@ export class Http2Connection {
     this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
     if (this.#hasEnded) return false;
     if (this.#mayRead) return true;
-    // Complete frames may remain buffered, and `#read` rescans the buffer only if the connection is paused.
+    // Pause now: complete frames may still be buffered, and `#read` looks for them only after a pause.
     this.#pauseOrResume();
     return false;
   };
 
-  /** Handles a frame, and returns its processing cost in addition to its size. */
+  /** Handles a frame. Returns any CPU cost beyond the cost implied by the frame's size. */
   #handle(frame: Frame): number {
     const { type } = frame;
     if (!this.#hasSettings && type !== FRAME.settings)

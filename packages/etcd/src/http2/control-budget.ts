@@ -32,7 +32,7 @@ export class ControlBudget {
     );
   }
 
-  /** Adds tokens. Sending data earns some, because clients respond to it with window updates and pings. */
+  /** Adds tokens. The server does so when it sends data, because clients respond with window updates and pings. */
   earn(frames: number): void {
     this.#left = Math.min(this.#framesMax, this.#left + frames);
   }

@@ -15,7 +15,7 @@ export class FrameReader {
     return this.#rest.capacity;
   }
 
-  /** Passes frames to `take` until it returns false. A null chunk resumes from the buffer. @throws {ConnectionError} */
+  /** Passes frames to `take` until `take` returns false. Pass a null chunk to resume. @throws {ConnectionError} */
   read(chunk: Buffer | null, take: (frame: Frame) => boolean): void {
     if (chunk !== null && this.#rest.length === 0) {
       const at = this.#frames(chunk, take);

@@ -15,7 +15,7 @@ export interface FrameWriterEvents {
 
 /** Buffers frames so that each event-loop turn needs only one write. An idle writer holds no buffer. */
 export class FrameWriter {
-  /** True if the client has set its header table size, so our next block must announce ours (RFC 7541, 4.2). */
+  /** After the client sets its header table size, the next header block must announce our size (RFC 7541, 4.2). */
   mustSendTableSize = false;
   readonly #socket: Writable;
   readonly #events: FrameWriterEvents;
@@ -32,7 +32,6 @@ export class FrameWriter {
     this.#events = events;
   }
 
-  /** The bytes buffered here and in the socket. */
   get unsentBytes(): number {
     return this.#filledBytes + this.#at + this.#socket.writableLength;
   }

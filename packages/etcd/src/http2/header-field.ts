@@ -21,7 +21,6 @@ export function headerField(name: string, value: string): HeaderField {
   return { name, value, size: name.length + value.length + 32, isAllowed };
 }
 
-/** Returns the value of the first header with this name, or null. */
 export function headerValue(fields: readonly HeaderField[], name: string): string | null {
   for (const field of fields) if (field.name === name) return field.value;
   return null;

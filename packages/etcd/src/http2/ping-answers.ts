@@ -6,9 +6,9 @@ import { FLAG, FRAME } from "./frames.js";
 const WAIT_MS_MAX = 20;
 
 /**
- * Acknowledges a client's pings. gRPC clients ping after almost every response to size their windows. A separate write
- * for that acknowledgement would cost as much as a call, so it is sent with the next frames. All other pings are
- * acknowledged immediately.
+ * Acknowledges a client's pings. gRPC clients ping after almost every response to size their windows, and a separate
+ * write for each acknowledgement would cost as much as a call. A ping that follows a response is therefore acknowledged
+ * together with the next frames. Other pings are acknowledged immediately.
  */
 export class PingAnswers {
   readonly #writer: FrameWriter;
@@ -34,7 +34,6 @@ export class PingAnswers {
     }
   }
 
-  /** Writes the delayed acknowledgement, if there is one. */
   release(): void {
     if (this.#held !== null) this.#writer.frame(FRAME.ping, FLAG.ack, 0, this.#held);
     this.#held = null;

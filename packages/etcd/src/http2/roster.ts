@@ -3,7 +3,7 @@ export interface RosterItem {
   rosterIndex: number;
 }
 
-/** An unordered set of short-lived items. A `Set` would retain deleted items in its old tables (see `ByNumber`). */
+/** An unordered set of short-lived items. V8's `Set` would keep deleted items alive for longer (see `ByNumber`). */
 export class Roster<Item extends RosterItem> {
   readonly #items: Item[] = [];
 

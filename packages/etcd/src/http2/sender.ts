@@ -8,11 +8,11 @@ import type { Stream } from "./stream.js";
 export const SOCKET_BYTES_MAX = 512 * 1024;
 /** `write` signals backpressure once a stream has this much queued. */
 const QUEUE_BYTES_MAX = 64 * 1024;
-/** The control frames that a client earns per DATA frame: two window updates, a ping and one spare. */
+/** Each DATA frame lets the client send this many control frames: two window updates, a ping and one spare. */
 const CONTROL_FRAMES_FOR_DATA = 4;
-/** The control frames earned per finished response: the rest of a request that was answered early, and a reset. */
+/** Each finished response lets the client send this many control frames: a late request frame and a reset. */
 const CONTROL_FRAMES_FOR_END = 2;
-/** Smaller partial frames earn nothing. Otherwise a one-byte window would pay for its own window updates. */
+/** A partial DATA frame below this size earns no control frames, or a one-byte window would permit a flood of them. */
 const EARNING_BYTES_MIN = 1024;
 
 /** Sends one connection's responses as fast as the client's windows and the socket allow (RFC 9113, 5.2). */
@@ -20,7 +20,6 @@ export class Sender {
   queuedBytes = 0;
   /** The bytes queued on streams whose response is complete. */
   endedBytes = 0;
-  /** The total number of DATA frames sent. */
   dataFrames = 0;
   readonly #writer: FrameWriter;
   readonly #budget: ControlBudget;
@@ -37,7 +36,7 @@ export class Sender {
     this.#onSent = onSent;
   }
 
-  /** Sends what fits and queues the rest, as a copy if `isBorrowed`. On false, the caller should await `onWritable`. */
+  /** Sends what fits and queues the rest (a copy, if `isBorrowed`). Returns false to signal backpressure. */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
     const sent = stream.queue === null ? this.#send(stream, bytes, Infinity) : 0;
     if (sent === bytes.length) return !stream.wantsDrain;

@@ -1,7 +1,7 @@
 import type { RequestHead } from "./request-head.js";
 
 export interface StreamListener {
-  /** Delivers the bytes in [from, to), possibly none. They are never overwritten, but they pin a larger buffer. */
+  /** Delivers the bytes in [from, to), which may be empty. Keeping them is safe, but pins a larger buffer. */
   onData(bytes: Buffer, from: number, to: number, isEnd: boolean): void;
   /** Called when the queue has drained after `write` returned false. */
   onWritable(): void;
@@ -20,9 +20,8 @@ export class Stream {
   bodyBytesLeft: number | null;
   hasRequestEnded = false;
   isClosed = false;
-  /** The stream's index in its `Roster`. */
   rosterIndex = -1;
-  /** Window updates minus bytes sent. The send window is this plus the client's current initial window size. */
+  /** Window updates minus bytes sent. Adding the client's initial window size gives the send window. */
   sendCredit = 0;
   /** The data waiting for window or socket space, starting at index `queueAt`. */
   queue: Uint8Array[] | null = null;

@@ -24,7 +24,6 @@ export interface StreamsOptions {
   readonly writer: FrameWriter;
   readonly budget: ControlBudget;
   readonly streamsMax: number;
-  /** The initial receive window of each stream. */
   readonly windowBytes: number;
   /** Handles a new request and may respond synchronously. Returns null to ignore the rest of the request. */
   readonly onRequest: (stream: Stream, head: RequestHead) => StreamListener | null;
@@ -63,7 +62,7 @@ export class Streams {
     if (!stream.isClosed) this.#writer.headers(stream.id, headers, false);
   }
 
-  /** On false, wait for `onWritable`. Unless `isBorrowed`, the bytes are not copied and must not change. */
+  /** Returns false to signal backpressure. Unless `isBorrowed`, the bytes are not copied and must not change. */
   write(stream: Stream, bytes: Uint8Array, isBorrowed: boolean): boolean {
     return stream.isClosed || this.sender.write(stream, bytes, isBorrowed);
   }

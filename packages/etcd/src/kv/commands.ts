@@ -1,4 +1,4 @@
-/** Translates validated requests into state machine commands, with one operation for each operation of the request. */
+/** Translates validated requests into state machine commands. Operations map one to one. */
 import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
 import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
 import { leaseNumberOf } from "../lease/lease-ids.js";
@@ -54,7 +54,7 @@ function getOf(request: RangeRequest): TxnGet {
     keysOnly: request.keys_only,
     countOnly,
   };
-  // These entries are sorted when the response is built, which may need their values.
+  // These entries are sorted later, when the response is built. Sorting may need the values, so fetch them too.
   if (!countOnly && sortsFirstKeysOnly(request))
     return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
   const isOneKey = request.range_end.length === 0;
@@ -65,7 +65,7 @@ function getOf(request: RangeRequest): TxnGet {
     : { ...get, extra: { revision, sortBy, countAll } };
 }
 
-/** Replaces an operation on an empty range. Its result is ignored, but an invalid revision is still rejected. */
+/** Replaces an operation on an empty range. The result is ignored, but an invalid revision is still rejected. */
 function placeholder(key: Uint8Array, revision: number): TxnGet {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
   return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };
@@ -79,7 +79,7 @@ function comparesOf(request: CompareRequest): Compare[] {
     holds ? [] : [{ range: singleKey(request.key), target: "version", relation: "<", operand: 0 }];
   if (request.target === COMPARE_TARGET.VALUE) {
     if (range === null) return settled(false);
-    // In etcd an unknown relation is true, except that a value compare on a missing key is always false.
+    // etcd treats an unknown relation as true if the key exists, and as false if the key is missing.
     if (relation === undefined) return [{ range, target: "version", relation: ">", operand: 0 }];
     return [{ range, target: "value", relation, operand: request.value ?? NO_BYTES }];
   }
@@ -88,7 +88,7 @@ function comparesOf(request: CompareRequest): Compare[] {
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
   if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
     return [{ range, target, relation, operand: leaseNumberOf(operand) }];
-  // Stored numbers are never negative and are 0 for a missing key, so the outcome is known in advance.
+  // The outcome is already known: an empty range compares as 0, and every stored number exceeds a negative operand.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }

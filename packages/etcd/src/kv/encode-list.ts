@@ -3,7 +3,7 @@ import type { LeaseIds } from "../lease/lease-ids.js";
 import type { Id } from "../wire/index.js";
 
 const NUMBERS = 8;
-/** The most that an entry adds to its key and value: seven tags, three lengths and four integers. */
+/** The maximum encoding overhead of an entry: seven tags, three lengths and four integers. */
 const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
 /** Up to this size, a loop is faster than `Buffer.copy`. */
 const SHORT_BYTES = 48;

@@ -119,7 +119,7 @@ async function deleteRange(
 async function deleteKeys(caller: Caller, range: KeyRange, wantPrevious: boolean): Promise<CommandResult> {
   const command = { kind: "delete", range, wantPrevious } as const;
   const result = await caller.propose(command);
-  // A large delete can remove many more keys, but it is only a fallback because it needs the newest log format.
+  // `isLarge` allows many more keys. It is used only on a retry because it requires the newest log format.
   const isTooMany = result.kind === "refused" && "rangeDeleteKeysMax" in result.facts;
   return isTooMany ? caller.propose({ ...command, isLarge: true }) : result;
 }
@@ -158,7 +158,7 @@ async function txn(
     : answered);
 }
 
-/** Reports a failure after a successful write. The usual errors imply that nothing was written and invite a retry. */
+/** Reports a failure after a successful write. The usual errors would make the client repeat the write. */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;
@@ -175,7 +175,7 @@ function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<C
   });
 }
 
-/** Unlike etcd, we keep a compare-only transaction linearizable, since the client did not ask for a stale result. */
+/** Unlike in etcd, a transaction with only compares is linearizable, since the client did not allow stale reads. */
 function isSerializable({ failure, success }: TxnRequest): boolean {
   const ops = [...success, ...failure];
   return ops.length > 0 && ops.every((op) => op.request_range?.serializable === true);

@@ -1,6 +1,6 @@
 /**
- * Handles transactions and deletes whose results are too large for the state machine to return. The request is executed
- * without the reads that history can serve. The deferred reads run afterwards, page by page, at the revision just
+ * Handles transactions and deletes whose results are too large for the state machine to return. The state machine
+ * executes the request without its reads. The reads are then served from history, page by page, at the revision just
  * before or just after the request.
  */
 import type { KeyRange } from "@raftkv/protocol";
@@ -14,7 +14,7 @@ import { clamped } from "./selection.js";
 
 const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
 
-/** Returns an encoded `RangeResponse` without its header, as pieces of entries followed by a piece of totals. */
+/** Returns an encoded `RangeResponse` without its header. The last piece holds the totals, the others hold entries. */
 export type ReadRange = (request: RangeRequest) => Promise<Uint8Array[]>;
 
 export interface Revisions {
@@ -67,7 +67,10 @@ export class SplitTxn {
     return ofTxn(this.#request, response);
   }
 
-  /** Chooses the reads to defer. A get between two writes to its range cannot be, since history lacks that state. */
+  /**
+   * Chooses the reads to defer. A read between two writes to its range is not deferred, because no revision in the
+   * history shows that intermediate state.
+   */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));
     const written = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));

@@ -12,7 +12,6 @@ import type { PutResponse, RangeRequest, RangeResponse } from "../wire/index.js"
 import { toKeyValue } from "./keys.js";
 import { boundsOf, clamped, hasBounds, isWithin } from "./selection.js";
 
-/** Replies to a put that does not request `prev_kv`. */
 export class PutAnswer implements WriteAnswer {
   readonly #member: LocalMember;
   readonly #call: Call<PutResponse>;

@@ -4,9 +4,9 @@ const COUNTS_MAX = 1_024;
 const BOUNDS_BYTES_MAX = 2_048;
 
 /**
- * Caches the number of keys in a range at a given revision, which never changes. etcd returns the count of the whole
- * range with every page, and Kubernetes relies on it. Each page caches the count of the remaining range, so a paginated
- * list counts the keys only once.
+ * Caches the number of keys in a range at a given revision. etcd returns this count with every page, and Kubernetes
+ * relies on it. Serving a page also caches the count of the rest of the range, which the client requests next. A
+ * paginated list therefore counts the keys only once.
  */
 export class RangeCounts {
   readonly #counts = new Map<string, number>();

@@ -8,7 +8,7 @@ export const PAGE_BYTES = 1024 * 1024;
 
 export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;
 
-/** Reads ranges at one revision, page by page. Each page is scheduled in turn with other clients' range reads (C5). */
+/** Reads ranges at one revision, page by page. Other clients' range reads can run between pages (C5). */
 export class RangeScan {
   /** The store's revision when the scan began. It differs from `revision` for a historical read. */
   readonly latestRevision: number;

@@ -47,7 +47,6 @@ interface Totals {
   readonly count: number;
 }
 
-/** Serves range requests of any size without blocking the event loop for long. */
 export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #memory: ResponseMemory;

@@ -11,9 +11,10 @@ export interface Reservation {
 
 /**
  * Bounds the total memory of range responses (C7). A response starts with its length, so it must be built completely
- * before it is sent. The oldest response may grow while the others wait, which guarantees progress. Every response may
- * read its first page, so small ones never wait. A response that then has to wait discards that page, or thousands of
- * waiting calls would hold a page each.
+ * before it is sent. When memory is short, the oldest response keeps growing while the others wait.
+ *
+ * Every response may read its first page, so small responses never wait. A response that has to wait for its second
+ * page discards the first, because thousands of waiting calls could otherwise hold a page each.
  */
 export class ResponseMemory {
   readonly #answerBytesMax: number;
@@ -43,7 +44,7 @@ export class ResponseMemory {
   mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
     if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
-    // The oldest response waits only for finished ones, which free their memory without depending on it.
+    // The oldest response waits only for finished responses to be sent, so it cannot deadlock.
     return this.#finishedBytes <= this.#answerBytesMax;
   }
 

@@ -34,7 +34,10 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Ui
   call.end();
 }
 
-/** Waits for a drain, and fails if the client stops reading. It counts checks, not time, since the node may stall. */
+/**
+ * Waits for a drain, and fails if the client stops reading. The timeout counts checks rather than elapsed time, so that
+ * a stall of this node is not blamed on the client.
+ */
 async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
   const { clientSilenceMs } = caller.member.node.options;
   let timer: ReturnType<typeof setInterval> | undefined;

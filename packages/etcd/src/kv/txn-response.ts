@@ -6,7 +6,7 @@ import type { ResponseOp, TxnRequest, TxnResponse } from "../wire/index.js";
 import { rangeOf, toKeyValue } from "./keys.js";
 import { comparatorOf, sortsFirstKeysOnly } from "./selection.js";
 
-/** Builds a `TxnResponse` without the outer header. Operations report the new revision from the first write onward. */
+/** Builds a `TxnResponse` without its header. Operations before the first write report the old revision. */
 export function txnResponseOf(
   request: TxnRequest,
   result: ResultOf<"txn">,

@@ -14,7 +14,9 @@ import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
 import type { Keys } from "./keys.js";
 
-/** Transactions are processed recursively, so nesting is capped at the depth that etcd's default limit allows. */
+/**
+ * The deepest nesting that etcd allows by default. It protects the stack, since transactions are processed recursively.
+ */
 const DEPTH_MAX = 128;
 
 export function checkRange({ key, sort_order: order, sort_target: target }: RangeRequest): void {
@@ -33,13 +35,15 @@ export function checkPut(
   if (key.length > limits.keyBytes || value.length > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
 }
 
-/** Checks the key and range end of a delete, a compare, or a range inside a transaction. */
 export function checkKeys({ key, range_end: end }: Keys, limits: Limits): void {
   if (key.length === 0) refuse(EMPTY_KEY);
   if (Math.max(key.length, end.length) > limits.keyBytes) refuse(REQUEST_TOO_LARGE);
 }
 
-/** `operationsMax` limits the longest of the three lists. As in etcd, nested transactions get what remains of it. */
+/**
+ * `operationsMax` limits each of the three lists. As in etcd, a nested transaction's limit is its parent's limit minus
+ * the length of the parent's longest list.
+ */
 export function checkTxn(request: TxnRequest, operationsMax: number, limits: Limits): void {
   if (countChecked(request, operationsMax, limits, 1) > limits.operationsInTxn) refuse(TOO_MANY_OPERATIONS);
 }

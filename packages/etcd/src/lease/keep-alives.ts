@@ -14,7 +14,6 @@ interface Renewal {
   readonly stream: KeepAliveStream;
   readonly login: Login;
   readonly id: Id;
-  /** The callbacks to run once this renewal has been answered. */
   readonly onAnswered: (() => void)[];
 }
 
@@ -146,14 +145,13 @@ class KeepAliveStream {
     this.#regulate();
   }
 
-  /** Fails the stream once its other requests are answered, since clientv3 uses one stream for all its leases. */
+  /** Fails the stream, but only after answering the pending renewals of the client's other leases. */
   deny(): void {
     this.#unanswered -= 1;
     this.#isDenied = true;
     this.#regulate();
   }
 
-  /** Called when the client has sent its last request. */
   ended(): void {
     this.#hasEnded = true;
     this.#regulate();

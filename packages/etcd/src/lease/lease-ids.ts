@@ -8,7 +8,7 @@ import type { Id } from "../wire/index.js";
 
 /** A lease ID below this is also the store's lease number. Larger and negative IDs are mapped to handles. */
 const PLAIN_IDS = 2 ** 51;
-/** The write has succeeded, so the usual errors, which imply that nothing was written, would be misleading. */
+/** This error follows a successful write. The usual errors would wrongly imply that nothing was written. */
 const ID_NOT_KNOWN = ownError(
   STATUS.unknown,
   "the request was carried out, but its response needs a lease ID that this lagging member does not know",
@@ -37,7 +37,7 @@ export class LeaseIds {
   }
 }
 
-/** Builds a write's response, and rebuilds it after catching up if it names a lease not yet applied here. */
+/** Builds a write's response. If it refers to a lease that is unknown here, catches up and builds it again. */
 export async function withLeaseIds<Response>(
   caller: Caller,
   respond: (ids: LeaseIds) => Response,

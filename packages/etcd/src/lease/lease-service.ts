@@ -64,7 +64,7 @@ async function timeToLive(
 ): Promise<Init<LeaseTimeToLiveResponse>> {
   if (ID === 0) return { TTL: -1 };
   const lease = leaseNumberOf(ID);
-  // Only the leader knows the remaining time (F5). Its reply holds few keys, so the keys are read locally.
+  // Only the leader knows the remaining time (F5). The keys are read locally, because the leader's reply is capped.
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);

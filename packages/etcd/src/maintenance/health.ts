@@ -8,7 +8,7 @@ import type { FoundAlarms } from "./alarms.js";
 
 const CHECK_INTERVAL_MS = 1_000;
 
-/** The gRPC health service. As in etcd, it reports on this server, not the cluster, and knows only the service "". */
+/** The gRPC health service. As in etcd, it reports on this server only, under the empty service name. */
 export function healthRoutes(): Route[] {
   return [
     route(Health.Check, ({ service }, call) => {

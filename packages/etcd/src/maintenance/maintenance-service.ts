@@ -55,7 +55,7 @@ export function maintenanceRoutes(member: LocalMember): Route[] {
 
 async function status(member: LocalMember): Promise<Init<StatusResponse>> {
   const { node } = member;
-  // A snapshot may replace the store during this read, and the status must still be returned.
+  // The read fails if a snapshot replaces the store meanwhile. The status is then returned without the size.
   const sizes = await node
     .data()
     ?.store.sizes()

@@ -22,7 +22,8 @@ export class Probes {
     const { node } = member;
     this.#member = member;
     this.#checks = {
-      // Always passes: a restart does not help with startup, repair or alarms, and a node with a failed store exits.
+      // Liveness always passes. A restart would not help a node that is starting, repairing or under an alarm, and a
+      // node exits by itself if its store fails.
       livez: new Map([["serializable_read", () => null]]),
       readyz: new Map<string, Check>([
         [
@@ -48,7 +49,7 @@ export class Probes {
     };
   }
 
-  /** Returns null if the path is not a probe's. */
+  /** Returns null if `path` is not a probe path. */
   answer(path: string, query: URLSearchParams): Promise<ProbeAnswer> | null {
     const [, probe = "", only] = PATH.exec(path) ?? [];
     const all = [...(this.#checks[probe] ?? [])];

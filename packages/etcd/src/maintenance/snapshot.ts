@@ -19,7 +19,7 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
     trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
-      // The total size is unknown and clients treat 0 as the end, so we report a lower bound.
+      // The total size is not known yet. Report a lower bound that is never 0, which clients treat as the end.
       const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
       await caller.wait<void>((resolve) => {
         call.onDrain = resolve;

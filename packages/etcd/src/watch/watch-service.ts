@@ -36,7 +36,7 @@ export class WatchService {
     this.routes = [duplexRoute(Watch.Watch, (call) => new WatchStream(host, call))];
   }
 
-  /** Called after entries are applied, since a lagging stream may now have caught up. */
+  /** Retries the pending progress requests after entries have been applied. */
   applied(): void {
     for (const stream of this.#unanswered) if (stream.answerProgress()) this.#unanswered.delete(stream);
   }

@@ -14,11 +14,11 @@ import { encodedEvent, fragmentsOf } from "./event-responses.js";
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
-/** Like etcd, we send one response per revision, except to a lagging watch: one with more events than this at once. */
+/** Like etcd, we send one response per revision, unless a watch lags and gets more than this many events at once. */
 const SPLIT_EVENTS_MAX = 64;
-/** Historical events are sent in batches of about this size. etcd's batches hold this many revisions. */
+/** Historical events are sent in batches of about this many. etcd uses a similar batch size. */
 const HISTORY_EVENTS = 1_000;
-/** Further pending progress requests are dropped. etcd drops every one that it cannot answer immediately. */
+/** Progress requests beyond this many are dropped. Clients tolerate that, because etcd also drops some. */
 const PROGRESS_REQUESTS_MAX = 64;
 
 export interface StreamHost {
@@ -126,7 +126,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       watch.heldRevision = revision;
     }
     watch.isMidRevision = moreOfRevision;
-    // Wait even with fragmentation on: clientv3 drops any other watch's response that arrives between two fragments.
+    // Wait for the whole revision even if fragments are allowed. If another watch's response arrived between two
+    // fragments, clientv3 would drop that response.
     if (moreOfRevision) return;
     if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
@@ -142,8 +143,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /**
-   * Fails the whole stream, because clientv3 reports a cancel reason only when a watch is created and treats a later
-   * cancellation as a normal end. The client then reopens the stream, and this watch is rejected with its reason.
+   * Fails the whole stream. Canceling only this watch would hide the reason, because clientv3 reports a cancel reason
+   * only while it creates a watch. When the client reopens the stream, the watch is rejected with the reason.
    */
   denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
     const watch = this.#byNumber.get(number);
@@ -155,8 +156,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /**
-   * Answers progress requests once every watch has been sent all events up to the reported revision, since caches rely
-   * on that to serve reads. Returns true if no requests and no historical events are pending.
+   * Answers pending progress requests. A revision is reported only after every watch has been sent all events up to
+   * that revision, because client caches rely on this guarantee. Returns true if nothing remains pending.
    */
   answerProgress(): boolean {
     this.#sendCaughtUp();
@@ -167,7 +168,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (revision === null) return wanted.length === 0;
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
-      // A client resumes all its watches after this revision, which must not move any watch before its start.
+      // Clients resume all watches from the reported revision, so a watch with a later start would move backwards.
       if (!this.#hasWatchStartingAfter(revision))
         this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
     }
@@ -272,7 +273,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
-  /** Fails the stream. Clients abandon a canceled watch, but reopen a failed stream unless the error is "no leader". */
+  /**
+   * Fails the stream, which makes clients reopen their watches. It never reports "no leader", which they treat as
+   * fatal.
+   */
   #failStream(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();
@@ -315,7 +319,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return false;
   }
 
-  /** Defers sending history until the node has recorded the watch's position, which the response header reports. */
+  /** Sends history in a microtask. The header needs the watch's position, which the node updates after `tell`. */
   #sendAtEndOfTurn(watch: OpenWatch): void {
     this.#catchingUp.add(watch);
     if (this.#isSendScheduled) return;
@@ -336,7 +340,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       if (hasRoom && seen < watch.createdRevision) continue;
       this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
-      // etcd reports its latest revision here. Some clients resume after it, so we never report one with unsent events.
+      // Unlike etcd, do not report the store's latest revision: a client that resumed from it would skip unsent events.
       this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
     }
   }

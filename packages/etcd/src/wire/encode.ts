@@ -103,7 +103,6 @@ export function isDefault({ kind }: Field, value: unknown): boolean {
 
 const writer = new Writer();
 
-/** Encodes a message into a new buffer. */
 export function encode<Message>(
   type: MessageType<Message>,
   message: NoInfer<Init<Message>> | Encoded,
@@ -111,7 +110,7 @@ export function encode<Message>(
   return Buffer.from(writer.write(type, message, 0));
 }
 
-/** Encodes a message after `headBytes` bytes left for the caller to fill. The next encode overwrites the result. */
+/** Encodes a message, leaving `headBytes` free at the front. The next call to the encoder overwrites the result. */
 export function encodeBorrowed(type: MessageType<unknown>, message: unknown, headBytes: number): Buffer {
   return writer.write(type, message, headBytes);
 }

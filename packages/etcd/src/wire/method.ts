@@ -24,7 +24,6 @@ export const unary = methodOf("unary");
 export const serverStream = methodOf("serverStream");
 export const duplex = methodOf("duplex");
 
-/** Defines a service by assigning each method its gRPC path. */
 export function service<Methods extends Record<string, Method>>(name: string, methods: Methods): Methods {
   const entries = Object.entries(methods).map(([key, method]) => [
     key,

@@ -137,11 +137,9 @@ export class WireError extends Error {
 
 /** Bounds the work of decoding one message. */
 export interface DecodeLimits {
-  /** The maximum nesting depth of messages. */
   readonly depth: number;
-  /** The maximum total of nested messages and list elements. Each can take just two bytes on the wire. */
+  /** The maximum number of nested messages and list elements. A byte limit is not enough, since each can be tiny. */
   readonly parts: number;
 }
 
-/** The limits for responses from a trusted server. */
 export const TRUSTED_LIMITS: DecodeLimits = { depth: 1_000, parts: Infinity };

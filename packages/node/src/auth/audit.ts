@@ -7,13 +7,12 @@ import type { Login } from "./login.js";
 import { quoted, shownName } from "./names.js";
 import { denialOf, isDenial } from "./refusals.js";
 
-/** The user and client address that an audit line names. */
 export interface Actor {
   readonly user: string | null;
   readonly remote: string;
 }
 
-/** Logs the user changes and denials of this node's clients. It never logs a password, hash or ticket (A6). */
+/** Logs changes to users and denied requests. It never logs a password, hash or ticket (A6). */
 export class Audit {
   readonly #logger: Logger;
   readonly #lines: RepeatedLines;
@@ -31,7 +30,7 @@ export class Audit {
     return { user: user === null ? null : shownName(user.name), remote: login.address };
   }
 
-  /** Logs denials and failed logins. Each code has its own rate limit, so a flood of one cannot hide the others. */
+  /** Logs denials and failed logins. Each error code has its own rate limit, so no flood hides another code. */
   refused(login: Login, { code, message }: Pick<RequestRefusal, "code" | "message">): void {
     if (isDenial(code) || code === "LOGIN_FAILED")
       this.#lines.warn(`refused: ${code}`, { audit: code, ...this.actor(login) }, `refused: ${message}`);

@@ -19,9 +19,9 @@ export interface Authenticator {
   ofToken(base: Login, token: string): Login | null | Promise<Login | null>;
   /** Like `ofToken`, but for a ticket, whose expiry time is fixed. */
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
-  /** Returns true if the login's user has since been deleted or has changed password. */
+  /** Returns true if the user was deleted or the password was changed after the login. */
   isVoid(login: Login): boolean;
-  /** Queues a password check, which cannot fail while authentication is off. See `Attempt.legacyForm`. */
+  /** Queues a password check. Any password is accepted while authentication is off. See `Attempt.legacyForm`. */
   login(
     base: Login,
     name: string,
@@ -32,9 +32,9 @@ export interface Authenticator {
   /** Authorizes the login against this member's state. Logs and returns the denial, or returns null. */
   refusalOf(login: Login, need: AccessLevel): RequestRefusal | null;
   /**
-   * Resolves with null once this member has applied every write acknowledged before the call, or at once if it knows no
-   * leader. After one second it resolves with a retryable refusal instead. Send that refusal in place of any denial,
-   * because clients treat a denial as final.
+   * Waits until this member has applied every write that was acknowledged before the call, then resolves with null. It
+   * does not wait if no leader is known. After one second it gives up and resolves with a retryable refusal. The caller
+   * should then send that refusal instead of a denial, because clients treat a denial as final.
    */
   catchUp(): Promise<RequestRefusal | null>;
 }

@@ -29,7 +29,7 @@ export interface AuthorityOptions {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly clusterId: () => string;
-  /** Returns the applied users, even while the node is not serving. Null on a witness or before the store opens. */
+  /** Returns the users as applied here, even while not serving. Returns null on a witness or before the store opens. */
   readonly users: () => UsersView | null;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
@@ -99,7 +99,7 @@ export class Authority implements Authenticator {
     return login instanceof Promise ? login.then(remember) : remember(login);
   }
 
-  /** Checks a ticket without waiting. Returns null if the node has not caught up; the client then sends a login. */
+  /** Checks a ticket without waiting. Returns null if the node is behind, which makes the client log in instead. */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
     return this.#wasCurrent ? this.#checked(base, ticket) : null;
   }
@@ -144,7 +144,7 @@ export class Authority implements Authenticator {
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
-    // The audit line names the user only if it exists, because people sometimes type a password as the name.
+    // The log shows the name only if such a user exists, because people sometimes type a password as the name.
     this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
     return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
@@ -194,7 +194,8 @@ export class Authority implements Authenticator {
 
   /**
    * Builds the command for a change to users or roles. The state machine authorizes the command when it is applied. The
-   * check here only stops non-root users from running the hasher or learning this node's settings from errors.
+   * extra check here only prevents non-root users from running the password hasher and from learning this node's
+   * settings through error messages.
    */
   async prepare(
     change: AuthChange,
@@ -223,7 +224,7 @@ export class Authority implements Authenticator {
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
     if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
-    // Catching up in advance means that tickets presented after a failover need not wait for the lost leader.
+    // Catch up now, while there is a leader. Otherwise the first ticket check might have to wait out a failover.
     this.#tryAtMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }

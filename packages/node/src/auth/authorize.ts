@@ -16,7 +16,6 @@ export function rightsOf(login: Login | undefined, users: UsersView): Rights | n
   return users.rightsOf(login?.numberIn(users) ?? 0);
 }
 
-/** Returns the denial, or null if the login has the required permission. */
 export function authorize(need: ReadNeed, login: Login | undefined, users: UsersView): RequestRefusal | null {
   if (!users.enabled || need === "anybody") return null;
   const rights = rightsOf(login, users);
@@ -42,7 +41,7 @@ export function authorizeRead(
   return authorize(accessLevelFor(request.op), login, users);
 }
 
-/** The denial does not reveal which key is unreadable. */
+/** Checks that the user may read every key of a lease. A denial does not reveal which key is unreadable. */
 export function authorizeLeaseKeys(
   keys: readonly Uint8Array[],
   rights: Rights | null,

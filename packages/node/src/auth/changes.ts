@@ -24,7 +24,6 @@ export interface ChangeContext {
     "authWithoutPeerTls" | "listenPeer" | "maxAuthItems" | "peerCertificates"
   >;
   readonly users: UsersView;
-  /** The peer addresses of all members. */
   readonly peers: readonly string[];
 }
 
@@ -49,7 +48,7 @@ export function validatePassword(password: Uint8Array): RequestRefusal | null {
   return { code: "INVALID_ARGUMENT", message };
 }
 
-/** Checks a change against this node's settings. The state machine cannot, because members' settings differ (F1). */
+/** Checks a change against this node's settings, which the state machine must not depend on (F1). */
 export function checkSettings(change: AuthChange, context: ChangeContext): RequestRefusal | null {
   const { options, users } = context;
   if (change.kind === "enable")

@@ -32,7 +32,7 @@ export class Login {
 
 export const ANONYMOUS = new Login("", 0);
 
-/** The node's own login. It is anonymous until the first user is added, so older members can read its entries. */
+/** The node's own login. It is anonymous until a user exists, so that older members can read the entries it writes. */
 export class OwnLogin extends Login {
   constructor() {
     super("", 0);

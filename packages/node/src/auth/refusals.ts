@@ -47,7 +47,6 @@ export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }
 
-/** Builds the message for a rejected change to users or roles. */
 export function changeRefusalOf({ code, facts }: Refused): RequestRefusal {
   const forRoot = "authentication needs a user root with the role root";
   if ("root" in facts)

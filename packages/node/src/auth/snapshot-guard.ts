@@ -9,9 +9,9 @@ const MAY_BE_ON = unavailable(
 );
 
 /**
- * Authorizes a snapshot request after the snapshot is open, because the node may have applied more entries meanwhile
- * (A2). Even an old snapshot contains the keys that sign tickets, so a member that may have missed `auth enable` serves
- * snapshots only to root (A6).
+ * Authorizes a snapshot request again once the snapshot is open, because permissions may have changed meanwhile (A2). A
+ * member that may have missed `auth enable` serves snapshots only to root, because even an old snapshot contains the
+ * keys that sign tickets (A6).
  */
 export async function snapshotRefusal(
   authority: Authority,

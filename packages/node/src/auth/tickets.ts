@@ -39,7 +39,7 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/** The cluster id is signed because a restored copy has the same keys, and its tickets must not work here. */
+/** Signing the cluster ID keeps out the tickets of a cluster restored from our backup, which has the same keys. */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

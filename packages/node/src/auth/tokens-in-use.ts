@@ -1,6 +1,6 @@
 import { TICKET_LENGTH } from "./tickets.js";
 
-/** An evicted token stays valid until its signed expiry time. After that, its client must log in again. */
+/** The maximum tokens per generation. An evicted token stays valid only until its signed expiry time. */
 const GENERATION_MAX = 50_000;
 
 interface Use {

@@ -1,4 +1,4 @@
-/** Matches from a report's first quoted or hex key to its last, because a key can contain any character. */
+/** Matches everything from the first quoted or hex key in a report to the last, since keys can contain quotes. */
 const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 
 /** Removes the keys from an error report, for clients that may lack permission to read them (A3). */

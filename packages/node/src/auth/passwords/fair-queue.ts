@@ -4,7 +4,6 @@ export interface Queued {
   readonly address: string;
   /** True if the connection has sent a wrong password before, or already has a login in the queue. */
   readonly isSuspect?: boolean;
-  /** The user name of the login. */
   readonly name: string;
 }
 
@@ -17,8 +16,9 @@ class Branch<Item> {
 }
 
 /**
- * A round-robin queue with three levels: client address, then suspect or not, then user name. A password guesser
- * therefore delays other addresses by one check, and its own address by about one check per new connection (A7).
+ * A round-robin queue with three levels: client address, then suspect or not, then user name. A client that guesses
+ * passwords can delay a login from another address by only one check. It can delay a login from its own address by
+ * about one check for each connection that it opens (A7).
  */
 export class FairQueue<Item extends Queued> {
   readonly #sizeMax: number;

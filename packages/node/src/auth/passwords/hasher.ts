@@ -17,7 +17,7 @@ export class Hasher {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };
       this.#worker ??= this.#start();
-      // Posting a view would copy the whole underlying frame.
+      // Copy the password, because posting a view would clone the whole underlying buffer.
       const own = Uint8Array.from(password);
       this.#worker.postMessage({ setting, password: own }, [own.buffer]);
     });

@@ -37,12 +37,11 @@ export interface PasswordsOptions {
 }
 
 export interface PasswordRequest extends Queued {
-  /** Identifies the connection: all its logins pass the same object. */
+  /** An object that is the same for all logins on one connection. */
   readonly connection?: object;
   readonly isWanted: () => boolean;
 }
 
-/** The password of a login attempt. */
 export interface Attempt {
   readonly password: Uint8Array;
   /** The password with invalid UTF-8 replaced by U+FFFD, as 0.2.0 hashed it for etcd's API. Null if identical. */
@@ -160,8 +159,8 @@ export class Passwords {
   }
 
   /**
-   * Returns the most expensive stored hash. Every failed login takes that long, because timing would otherwise reveal
-   * the users whose hashes have a different cost (A7).
+   * Returns the most expensive stored hash. Every failed login is padded to the duration of that hash. Otherwise the
+   * response time would reveal the existence of users whose hashes have a different cost (A7).
    */
   #standIn(users: UsersView): string {
     const known = this.#costliest.get(users);

@@ -1,4 +1,3 @@
-// The worker thread that hashes passwords.
 import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { hashWith } from "./scrypt.js";

@@ -17,7 +17,7 @@ interface Setting {
   readonly salt: Buffer;
 }
 
-/** A password of only zero bytes counts as empty, because scrypt derives the same key for both. */
+/** A password of only zero bytes counts as empty, because scrypt cannot tell it from the empty password. */
 export function isEmptyPassword(password: Uint8Array): boolean {
   return password.every((byte) => byte === 0);
 }
@@ -48,7 +48,7 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/** Returns a setting whose hashing time is about that of `costly` minus that of `cheap`, or null if that is near zero. */
+/** Returns a setting that takes as long to hash as `costly` minus `cheap`, or null if the difference is negligible. */
 export function settingForDifference(costly: string, cheap: string): string | null {
   const setting = parse(costly);
   const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(costly)));
