@@ -19,13 +19,11 @@ export class NewerFormatError extends Error {
   }
 }
 
-/** The catalog in the store is malformed. */
 export class CatalogFormatError extends Error {
   override readonly name = "CatalogFormatError";
   readonly code = "BAD_CATALOG";
 }
 
-/** A piece of the checkpointed state is malformed. */
 export class SmallStateFormatError extends Error {
   override readonly name = "SmallStateFormatError";
   readonly code = "BAD_SMALL_STATE";

@@ -49,11 +49,10 @@ export interface StateMachineOptions {
 export interface HashPoint {
   readonly index: number;
   readonly revision: number;
-  /** The compaction floor. */
   readonly floor: number;
   /** The first key of the portion to compare, or null to compare everything. */
   readonly start: Uint8Array | null;
-  /** Encodes the small state. Call it before the next entry is applied, if at all, and consume every slice. */
+  /** Encodes the small state. A caller must call this before the next entry is applied and consume every slice. */
   readonly state: () => SmallStateSlices;
 }
 
@@ -66,17 +65,16 @@ export class StateMachine {
   readonly expiring: ExpiringKeys;
   readonly #store: Store;
   readonly #state: MachineState;
-  /** Positioned on the entry that is being applied. */
   readonly #reader: CommandReader;
   readonly #sliceBytes: number;
   #term: number;
-  /** Called synchronously at each `hashCheck` or `hashPart` entry, mid-batch. It must not affect the state (F1). */
+  /** Called synchronously at each `hashCheck` or `hashPart` entry. The callback must not change the state (F1). */
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
   /**
-   * Loads the small state (leases, sessions, users and so on) from the store's checkpoint and attaches to the store,
-   * which then refuses direct writes (S6).
-   * @throws {CatalogFormatError | SmallStateFormatError} if that state is malformed.
+   * Loads the small state (leases, sessions, users and so on) from the store's checkpoint. From then on the store
+   * refuses writes that bypass the state machine (S6).
+   * @throws {CatalogFormatError | SmallStateFormatError} if the small state is malformed.
    * @throws {NewerFormatError} if a newer version wrote it.
    */
   constructor(
@@ -125,10 +123,7 @@ export class StateMachine {
     return elapsedMs >= this.#state.elapsedMs ? this.#store.revision : calendar.history.revisionAt(elapsedMs);
   }
 
-  /**
-   * The log time at which the next lease or session expires, or null. Once its log time reaches this value, the leader
-   * proposes `clock` entries until nothing is overdue.
-   */
+  /** The log time at which the next lease or session expires, or null. The leader then proposes `clock` entries. */
   get nextDueMs(): number | null {
     return this.#state.nextDueMs;
   }
@@ -149,9 +144,7 @@ export class StateMachine {
     return this.#state.alarms;
   }
 
-  /**
-   * Returns the 64-bit id for a key's lease number: 0 for a per-key expiry, the number itself if not a known handle.
-   */
+  /** Translates a key's lease number to the 64-bit lease id that clients see, or to 0 for a per-key expiry. */
   leaseIdOf(lease: number): bigint {
     return isDueMark(lease) ? 0n : (this.#state.leaseIds.idOf(lease) ?? BigInt(lease));
   }
@@ -161,7 +154,6 @@ export class StateMachine {
     return this.#state.leases.list(logTimeMs);
   }
 
-  /** Returns null if the lease does not exist. `Store.loadLease` lists its keys. */
   lease(id: number, logTimeMs: number = this.#state.logTimeMs): LeaseStatus | null {
     return this.#state.leases.status(id, logTimeMs);
   }
@@ -243,7 +235,7 @@ export class StateMachine {
     return results;
   }
 
-  /** A command that its session answers or refuses is not executed, so it needs no loading. */
+  /** A command needs no loading if it will not be executed, because it is a retry or its session refuses it. */
   #mustLoad(command: Command): command is LoadedCommand {
     const { sessions, settings } = this.#state;
     const reader = this.#reader;
@@ -258,7 +250,7 @@ export class StateMachine {
     return Math.max(this.#state.logTimeMs, stampMs);
   }
 
-  /** Every entry advances the applied index (F2). The first of a term also renews leases and sessions (F5). */
+  /** Every entry advances the applied index (F2). The first entry of a term also renews leases and sessions (F5). */
   #begin(batch: MutationBatch, entry: CommittedEntry): void {
     batch.beginEntry(entry.index, entry.term);
     if (entry.term === this.#term) return;
@@ -266,7 +258,7 @@ export class StateMachine {
     this.#state.beginTerm(batch.revision);
   }
 
-  /** Changes the keys, the small state and the applied index synchronously, so a checkpoint sees all or none. */
+  /** Changes keys, small state and applied index synchronously, so a checkpoint never sees half an entry. */
   #execute(
     batch: MutationBatch,
     entry: CommittedEntry,

@@ -13,8 +13,8 @@ import { refuseStreamKeys } from "../stream/reserved-keys.js";
 import { decideTxn } from "./txn.js";
 
 /**
- * The outcome of an entry that reads more than single keys. It is computed before the entry takes effect, so that the
- * changes, up to 100,000, can be written ahead over several event-loop turns (C5).
+ * The outcome of an entry that reads more than single keys. The outcome is computed before the entry takes effect, so
+ * that up to 100,000 changes can be written ahead over several event-loop turns (C5).
  */
 export interface Decision {
   /** Each step adds one change to the batch or does a small amount of preparatory work. */
@@ -29,7 +29,7 @@ export interface DecisionContext {
   readonly state: MachineState;
   /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
-  /** If this is the first entry of its term, the log time at which it renews all leases (F5); otherwise null. */
+  /** If this entry is the first of its term, the log time at which it renews all leases (F5). Otherwise null. */
   readonly renewedMs: number | null;
 }
 
@@ -84,7 +84,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** Handles an append that needed a store lookup first: it creates its stream, or `lookAhead` was due. */
+/** Handles an append that first needed a store lookup, either to create its stream or to run `lookAhead`. */
 function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);

@@ -141,7 +141,7 @@ function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : routeOf(rangeOfKey(key), state);
 }
 
-/** Deletes the keys that the leader listed, except those that were rewritten since and are not due (F9). */
+/** Deletes the keys that the leader found expired. A key is kept if a later put moved or removed its expiry (F9). */
 function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
   let deleted = 0;
   const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.elapsedMs);
@@ -170,7 +170,7 @@ function grantLease(
 ): CommandResult {
   const { leases, leaseIds } = state;
   const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
-  // Old versions of keys may still refer to this handle under a different lease id.
+  // The second condition catches a handle that old versions of keys still use for a different lease id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
     return refused("LEASE_EXISTS", { lease });
   // OVERLOADED is not recorded in the session, so a retry gets a new index and with it a new lease number.

@@ -17,7 +17,7 @@ export interface WriteContext {
   readonly logTimeMs: number;
 }
 
-/** Returns the put with the key's final value and lease number. */
+/** Returns the put with the value and lease number that will be stored. */
 export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
   const { key, extra, wantPrevious } = put;
   const reserved =

@@ -19,12 +19,12 @@ import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 /** A range compare reads from the store in pages of at most this many keys and bytes. */
 const COMPARE_PAGE_KEYS = 1000;
 const COMPARE_PAGE_BYTES = 1024 * 1024;
-/** Expired leases are loaded in parallel, because no entry can be applied in the meantime. */
+/** The keys of expired leases are loaded in parallel, because no entry can be applied in the meantime. */
 const LEASES_AT_ONCE = 32;
 
 export type Found = Omit<RangeResult, "revision">;
 
-/** A range result without an object per key, since there may be 100,000 keys. */
+/** A range result that avoids allocating an object per key, since there may be 100,000 keys. */
 export type FoundKeys = Omit<RangeList, "revision">;
 
 /** Commands that may read more than single keys. */
@@ -39,7 +39,7 @@ export interface Loaded {
   readonly branches: ReadonlyMap<Txn, boolean>;
   /** The result of each range get on the executed path, as of before the entry. */
   readonly ranges: ReadonlyMap<TxnGet, Found>;
-  /** All keys that existed before the entry in the range of each delete and each stale get. */
+  /** The keys that existed before the entry, for each range delete and each get in `stale`. */
   readonly keys: ReadonlyMap<TxnDelete | TxnGet, FoundKeys>;
   /** Operations whose range overlaps an earlier write of the same transaction. */
   readonly stale: ReadonlySet<TxnDelete | TxnGet>;
@@ -48,7 +48,7 @@ export interface Loaded {
   /** Appends that would create a stream in a range that already holds ordinary keys. */
   readonly occupied: ReadonlySet<TxnAppend>;
   readonly streamPlan: StreamPlan | null;
-  /** Set if a limit was exceeded or a revision is unavailable. Loading stopped at that point. */
+  /** The reason why loading stopped early: a limit was exceeded or a revision is unavailable. */
   readonly refusal: Refused | null;
 }
 
@@ -143,16 +143,14 @@ class Loader implements Loaded {
   readonly #store: Store;
   readonly #state: MachineState;
   readonly #current: CurrentKeys;
-  /** The ranges written by the operations loaded so far. */
   readonly #written: KeyRange[] = [];
   readonly #appendedTo = new Set<string>();
-  /** How many more keys gets may count or skip. This bounds the time for which applying is blocked (C7). */
+  /** The remaining number of keys that gets may scan without returning them. Scans block later entries (C7). */
   readonly #skips: { left: number };
-  /** The number of keys that compares have read so far. */
   #compared = 0;
-  /** The number of keys found so far in deleted or stale ranges. */
+  /** The number of keys found so far by range deletes and stale gets. */
   #keys = 0;
-  /** The size of the results of all other gets so far. */
+  /** The total size of the results of the gets that are not stale. */
   #answerBytes = 0;
 
   constructor(store: Store, state: MachineState, current: CurrentKeys) {
@@ -185,7 +183,7 @@ class Loader implements Loaded {
 
   async #append(append: TxnAppend): Promise<void> {
     const { name } = append;
-    // Only the first append to each stream needs checking: if any append is refused, that one is.
+    // The first append to a stream is the one that would create it, so later appends need no check.
     if (this.#appendedTo.has(nameOf(name))) return;
     this.#appendedTo.add(nameOf(name));
     if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
@@ -197,12 +195,12 @@ class Loader implements Loaded {
     this.leases.set(lease, await this.#keysOf(lease));
   }
 
-  /** Skips leases without keys. A lookup takes three thread round trips, and thousands may expire at once. */
+  /** Skips leases without keys, since a lookup takes three thread round trips and thousands of leases may be due. */
   async #keysOf(lease: number): ReturnType<Store["loadLease"]> {
     return this.#state.leases.keysOf(lease) > 0 ? this.#store.loadLease(lease) : [];
   }
 
-  /** Loads whole leases until their keys exceed the limit for one entry, but always at least one lease. */
+  /** Loads as many whole leases as fit within `leaseExpiryKeysMax` keys, but always at least one lease. */
   async dueLeases(logTimeMs: number): Promise<void> {
     const { leaseExpiryKeysMax } = this.#state.settings;
     const due = this.#state.leases.due(logTimeMs, leaseExpiryKeysMax);
@@ -300,7 +298,7 @@ class Loader implements Loaded {
 
   async #get(op: TxnGet, keys: Pick<HeldRevision, "range">): Promise<void> {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
-    // With this many entries the response is too large, however small they are.
+    // A response with this many entries exceeds `answerBytesMax` even if all keys and values are empty.
     const entriesMax = Math.floor(answerBytesMax / ENTRY_BYTES) + 1;
     const found = await readSelection(op, keys, { entriesMax, bytesMax: answerBytesMax, skips: this.#skips });
     if (this.#skips.left < 0) this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });

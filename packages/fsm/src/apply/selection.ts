@@ -17,11 +17,10 @@ const ASCENDING: Readonly<Record<SortTarget, (a: KeyValue, b: KeyValue) => numbe
   value: (a, b) => compareBytes(a.value, b.value),
 };
 
-/** The limits on reading one get. */
 export interface Allowance {
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** How many more keys may be scanned without being returned. Below 0 the transaction is refused. */
+  /** The remaining number of keys that may be scanned but not returned. A negative value refuses the transaction. */
   readonly skips: { left: number };
 }
 
@@ -41,8 +40,8 @@ export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: Sort
 }
 
 /**
- * Reads a get whose range the transaction has not written to. If the result exceeds the allowance, it has `more` set
- * and fewer entries than the get's limit.
+ * Executes a get on a range that the transaction has not written to. A result that exceeds the allowance is cut short:
+ * `more` is set although the get's own limit was not reached.
  */
 export async function readSelection(
   get: TxnGet,

@@ -30,7 +30,7 @@ interface Written {
 export class TxnView {
   readonly #before: KeysBefore;
   readonly #written = new Map<string, Written>();
-  /** The subset of #written that was put. It stays small, while a range delete can add 100,000 keys to #written. */
+  /** The subset of #written that was put. Scanning it is cheap, whereas #written can hold 100,000 deleted keys. */
   readonly #puts = new Set<Written>();
   /** Deleted ranges with more than NOTED_KEYS_MAX keys. */
   readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
@@ -50,14 +50,13 @@ export class TxnView {
     return written === undefined ? this.#before.get(key) : this.#afterWrites(written);
   }
 
-  /** Like `get`, but without the value. */
   peek(key: Uint8Array): KeyValue | null {
     const written = this.#written.size === 0 ? undefined : this.#written.get(nameOf(key));
     if (written === undefined && this.#isEmptied(key)) return null;
     return written === undefined ? this.#before.peek(key) : this.#afterWrites(written, false);
   }
 
-  /** Counts the puts per lease. That is an upper bound on new keys, since some may be attached already. */
+  /** Counts the puts per lease. A put may rewrite a key that is already attached, so the lease may gain fewer keys. */
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#written.values()) {
@@ -149,7 +148,7 @@ export class TxnView {
     return written;
   }
 
-  /** Whether the key is in one of the #emptied ranges. It may have been put again since. */
+  /** Whether the key is in one of the #emptied ranges, even if the key has been put again since. */
   #isEmptied(key: Uint8Array): boolean {
     return this.#emptied.length > 0 && this.#emptied.some(({ range }) => rangeContains(range, key));
   }

@@ -32,10 +32,7 @@ import type { WriteContext } from "./key-writes.js";
 import { matches, sortEntries } from "./selection.js";
 import { NO_VALUE, TxnView } from "./txn-view.js";
 
-/**
- * Executes a transaction that reads only single keys. It runs against a view that buffers its writes, which reach the
- * batch, all at one revision, only if no operation is refused.
- */
+/** Executes a transaction that reads only single keys. Its writes are buffered in a `TxnView` until all succeed. */
 export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandResult {
   const plan = new TxnPlan(new TxnView(batch), state, state.logTimeMs, null);
   const outcome = runToEnd(plan.run(txn));
@@ -105,10 +102,10 @@ class TxnPlan {
   readonly #loaded: Loaded | null;
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
-  /** Keys that were put by ordinary operations, or deleted after an append. */
+  /** The keys that were put or incremented, or deleted after an append. `#keyOfNewStream` checks them. */
   readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
-  /** The number of keys found in deleted or stale ranges. */
+  /** The number of keys found by range deletes and stale gets (see `Loaded.stale`). */
   #keys = 0;
 
   constructor(view: TxnView, state: MachineState, logTimeMs: number, loaded: Loaded | null) {
@@ -198,7 +195,7 @@ class TxnPlan {
     return { kind: "put", previous: null };
   }
 
-  /** Checks the writes against streams created by this transaction, which the earlier checks could not see (F8). */
+  /** Refuses ordinary writes to a stream that this transaction creates. `refuseStreamKey` cannot see it yet (F8). */
   #keyOfNewStream(): Refused | null {
     for (const name of this.#appends?.created ?? []) {
       const range = streamRange(name);
@@ -293,11 +290,11 @@ class TxnPlan {
       yield;
     }
     const more = entries.length < matching.length;
-    // A truncated get in key order reports no count, as on the other code paths.
+    // Like `#get`, this reports no count if the limit cut off a get in key order, unless `countAll` is set.
     return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 
-  /** Returns the entry as it appears in the response, and counts its size. */
+  /** Returns the entry as it appears in the response, and adds its size to #answerBytes. */
   #toResponse(entry: KeyValue, keysOnly: boolean): KeyValue {
     const valued = keysOnly ? null : this.view.get(entry.key);
     const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };

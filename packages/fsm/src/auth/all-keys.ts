@@ -1,14 +1,13 @@
-// etcd has no empty key, so its clients express "all keys" as the range from "\0". Here it starts at the empty key.
+// The range of all keys has two forms. raftkv starts it at the empty key. etcd has no empty key and starts it at "\0".
 import type { KeyRange, Permission } from "@raftkv/protocol/model";
 import { ALL_KEYS } from "./rights.js";
 import type { UsersChange } from "./users-change.js";
 
-/** Whether a range means all keys, in either form. */
 export function isAllKeys({ start, end }: KeyRange): boolean {
   return end === null && (start.length === 0 || (start.length === 1 && start[0] === 0));
 }
 
-/** Rewrites a change to the permission on all keys so that it uses the stored form of that range. */
+/** If the change allows or denies all keys, returns it with the range that starts at the empty key. */
 export function withOneAllKeys(change: UsersChange): UsersChange {
   const { range } = ALL_KEYS;
   if (change.kind === "roleDeny" && isAllKeys(change.range)) return { ...change, range };
@@ -16,7 +15,7 @@ export function withOneAllKeys(change: UsersChange): UsersChange {
   return { ...change, permission: { access: change.permission.access, range } };
 }
 
-/** A role stored by 0.2.0 may have both forms. Merges them into one permission with their combined access. */
+/** A role stored by 0.2.0 may have a permission in each form. Merges the two and combines their access. */
 export function joinAllKeys(permissions: readonly Permission[]): readonly Permission[] {
   const [first, second = first] = permissions.filter(({ range }) => isAllKeys(range));
   if (first === undefined) return permissions;

@@ -11,14 +11,14 @@ import { NOT_ROOT, NO_LOGIN } from "./rights.js";
 import type { Rights } from "./rights.js";
 import { MEMBER_USER } from "./users.js";
 
-/** The entry is authorized if its user may write all keys of these leases, which must be loaded first. */
+/** The entry is authorized if its user may write all keys of these leases. The caller must load the keys to check. */
 export interface LeasesToCheck {
   readonly kind: "leases";
   readonly leases: ReadonlySet<number>;
   readonly rights: Rights;
 }
 
-/** Only the leader proposes these commands, except for `sessionOpen`, which accesses no data. */
+/** `sessionOpen` needs no user because it accesses no data. Only the leader proposes the other commands. */
 const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
   "clock",
   "settingsChange",
@@ -63,8 +63,9 @@ export function authorizeEntry(
 }
 
 /**
- * Session ids can be guessed, and a session holds results (A5). A session opened before authentication was enabled has
- * no owner. A client can claim it only by acknowledging all of its results, which discards them.
+ * Only a session's owner may use it, because session ids can be guessed and sessions hold results (A5). A session
+ * opened before authentication was enabled has no owner. To claim such a session, a client must acknowledge, and so
+ * discard, all results in it.
  */
 function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
@@ -82,9 +83,9 @@ export function ownerOf({ user, isForwarded }: CommandReader, { users }: Machine
 }
 
 /**
- * Finishes authorizing an entry, given the leases with keys that its user may not write. The refusal names no key.
- * Clients renew leases in batches, and one forbidden lease must not fail the others, so a keep-alive continues with
- * each forbidden lease replaced by 0.
+ * Finishes authorizing an entry. `forbidden` holds the leases that have a key which the user may not write. A
+ * keep-alive renews a batch of leases, and a forbidden lease must not fail the rest, so it is replaced by lease 0.
+ * Other commands are refused without revealing the key.
  */
 export function withoutForbidden(
   command: Command | null,
@@ -97,7 +98,10 @@ export function withoutForbidden(
   return { ...command, leases: command.leases.map((one) => (forbidden.has(one) ? 0 : one)) };
 }
 
-/** Answers a retry whose user has since lost the permission. A denial would falsely imply "no effect" (C1). */
+/**
+ * Answers the retry of a command whose user has since lost the permission. If the command was executed, the answer is
+ * `notKept`, because a denial would wrongly tell the client that the command had no effect (C1).
+ */
 export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
   if (kept.kind === "refused") return denial;
   return { kind: "notKept", revision: "revision" in kept ? kept.revision : revision };

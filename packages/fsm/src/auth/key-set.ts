@@ -21,7 +21,7 @@ export class KeySet {
     return range !== undefined && (range.end === null || compareWith(source, from, to, range.end) < 0);
   }
 
-  /** Whether the set contains a whole range. Even an empty range requires its start key to be in the set. */
+  /** Whether the set contains a whole range. An empty range counts only if its start key is in the set. */
   covers({ start, end }: KeyRange): boolean {
     return this.has(start) && reaches(this.#lastFrom(start, 0, start.length)?.end ?? null, end);
   }

@@ -3,9 +3,9 @@ import type { Leases } from "../state/leases.js";
 import type { Rights } from "./rights.js";
 
 /**
- * Attaching a key to a lease, renewing it or revoking it requires write permission on all its keys (A4). Loading the
- * keys for every put would take quadratic time, so each replica caches which users have passed the check. The cache
- * only holds what a fresh check would find, so results do not depend on it (F1).
+ * A user needs write permission on all keys of a lease to renew or revoke the lease or to attach a key (A4). Loading
+ * those keys for every put would take quadratic time, so each replica caches which users have passed the check. The
+ * cache always agrees with a fresh check, so it never affects an entry's result (F1).
  */
 export class LeaseGuard {
   readonly #leases: Leases;
@@ -24,7 +24,7 @@ export class LeaseGuard {
     return true;
   }
 
-  /** Returns the leases that have a key which `rights` may not write. No entry may be applied in the meantime. */
+  /** Returns the leases with a key that `rights` does not allow writing. No entry may be applied in the meantime. */
   async forbidden(leases: Iterable<number>, rights: Rights, store: Store): Promise<Set<number>> {
     const forbidden = new Set<number>();
     for (const lease of leases) {

@@ -17,16 +17,15 @@ import {
 } from "./users-change.js";
 import type { Secret, UsersChange } from "./users-change.js";
 
-/** The name of the superuser and of its role. */
 export const ROOT = "root";
-/** The user number for a member's own requests. It has all permissions and is never given to a client. */
+/** The user number for a cluster member's own requests. This user has all permissions. No client can log in as it. */
 export const MEMBER_USER = 1;
 
 export interface User {
   readonly name: string;
-  /** The user's first number. It never changes, and identifies the owner of a session. */
+  /** The user's initial `number`. It never changes, so sessions use it to identify their owner. */
   readonly id: number;
-  /** Identifies the user in entries and tickets. Never reused; a new password replaces it, voiding all logins (A5). */
+  /** Identifies the user in entries and tickets. A password change assigns a fresh number, voiding all logins (A5). */
   readonly number: number;
   readonly secret: Secret;
   /** Sorted by name. */
@@ -39,7 +38,7 @@ export type UsersView = Omit<Users, "change" | "joinAllKeys" | "read" | "piece">
 /** The users and roles, with etcd's rules for changing them. Names are encoded as in `UsersChange`. */
 export class Users {
   enabled = false;
-  /** As in etcd, it starts at 1 and every change except `enable` increments it. */
+  /** As in etcd, the revision starts at 1 and every change except `enable` increments it. */
   revision = 1;
   lastNumber = MEMBER_USER;
   /** A local change counter that lets callers invalidate their caches. */
@@ -102,7 +101,6 @@ export class Users {
     return null;
   }
 
-  /** Normalizes the permissions on all keys, which 0.2.0 stored in two forms. */
   joinAllKeys(): void {
     for (const [role, permissions] of this.#roles) this.#roles.set(role, joinAllKeys(permissions));
     this.#changed();

@@ -54,7 +54,6 @@ export class ByteReader {
     return high === 0 ? low >>> 0 : high * 2 ** 32 + (low >>> 0);
   }
 
-  /** Reads an unsigned 64-bit integer. */
   wide(): bigint {
     return (BigInt(this.varint()) << 32n) | BigInt(this.varint());
   }
@@ -80,7 +79,6 @@ export class ByteReader {
     return length;
   }
 
-  /** Throws if any input is left. */
   end(): void {
     const left = this.#to - this.at;
     if (left > 0) throw this.#error(`${left} extra bytes at byte ${this.at - this.#from}`);

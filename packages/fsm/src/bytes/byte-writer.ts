@@ -2,12 +2,11 @@
 const BITWISE_MAX = 0x7fff_ffff;
 
 /**
- * Writes numbers and bytes into `target`, starting at `at`. With a null target it only counts bytes, so one function
- * can both measure and encode a value, and the two cannot disagree.
+ * Writes numbers and bytes into `target`, starting at `at`. With a null target the writer only counts bytes. One
+ * function can then both measure and encode a value, so the measured size always matches the encoding.
  */
 export class ByteWriter {
   readonly #target: Uint8Array | null;
-  /** The offset of the next byte. */
   at: number;
 
   constructor(target: Uint8Array | null, at: number) {
@@ -40,7 +39,6 @@ export class ByteWriter {
   uint48(value: number): void {
     const target = this.#target;
     if (target !== null) {
-      // Takes the low 32 bits.
       const low = value >>> 0;
       const high = value === low ? 0 : (value - low) / 2 ** 32;
       for (let i = 0; i < 4; i++) target[this.at + i] = (low >>> (8 * i)) & 0xff;

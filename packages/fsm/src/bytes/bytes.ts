@@ -1,6 +1,5 @@
 const CHUNK_BYTES = 8192;
 
-/** Compares lexicographically. The result is negative if `a` sorts before `b`. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = a.length < b.length ? a.length : b.length;
   for (let i = 0; i < shared; i++) {

@@ -1,14 +1,13 @@
 import type { KeyRange } from "@raftkv/protocol/model";
 import { compareBytes } from "./bytes.js";
 
-/** Returns the range that contains only `key`. */
 export function rangeOfKey(key: Uint8Array): KeyRange {
   const end = new Uint8Array(key.length + 1);
   end.set(key);
   return { start: key, end };
 }
 
-/** Whether the range can contain only its start key. */
+/** Whether the range contains its start key and nothing else. */
 export function isOneKey(range: KeyRange): boolean {
   const { start, end } = range;
   if (end === null || end.length !== start.length + 1 || end[start.length] !== 0) return false;

@@ -63,7 +63,6 @@ export interface DecodedCommand {
   readonly command: Command;
 }
 
-/** Returns the number of bytes that `encodeInto` will write. */
 export function encodedSize(command: Command, envelope: Envelope): number {
   const writer = new ByteWriter(null, 0);
   write(writer, command, envelope, 0);
@@ -314,7 +313,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
     case "leaseGrant": {
       const ttlMs = reader.varint();
-      // The format cannot show whether an id follows, because a user in the envelope raises the format too.
+      // Only a grant with a client-chosen id has more bytes. The format byte cannot tell the two kinds of grant apart,
+      // because a user in the envelope raises the format just as a chosen id does.
       if (reader.isAtEnd) return { kind, ttlMs };
       return { kind, ttlMs, chosen: { lease: reader.varint(), id: BigInt.asIntN(64, reader.wide()) } };
     }

@@ -23,7 +23,7 @@ export type Command =
   | { readonly kind: "leaseKeepAlive"; readonly leases: readonly number[] }
   /** Opens a session whose id is this entry's index. The command's own envelope has no session. */
   | { readonly kind: "sessionOpen"; readonly ttlMs: number }
-  /** Renews the session in the envelope. It needs no sequence number, because its result is not recorded. */
+  /** Renews the session that the envelope names. The result is not recorded, so no sequence number is needed. */
   | { readonly kind: "sessionKeepAlive" }
   | { readonly kind: "sessionClose" }
   /** Allows the store to discard versions that no read at or above `revision` needs. */
@@ -40,7 +40,7 @@ export type Command =
   | { readonly kind: "hashCheck" }
   /** Like `hashCheck`, for the portion of the keys that begins at `start`. */
   | { readonly kind: "hashPart"; readonly start: Uint8Array }
-  /** `nowMs` is the cluster's wall-clock time (F11), which log time does not provide. */
+  /** `nowMs` is the cluster's wall-clock time (F11), not log time. */
   | {
       readonly kind: "streamChange";
       readonly name: Uint8Array;
@@ -48,11 +48,11 @@ export type Command =
       readonly nowMs: number;
     }
   | StreamUpkeep
-  /** The leader found these keys expired. Each replica deletes those that still are. */
+  /** Lists keys that the leader found expired. Each replica checks a key's expiry again before deleting it. */
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
-  /** Raises the revision to at least `revision`. With `compact`, also raises the compaction floor to it. */
+  /** Raises the store's revision to at least `revision`. With `compact`, also compacts up to `revision`. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
-  /** `originMs` is the wall-clock time agreed by the voters minus log time, or 0 if they disagree (F11). */
+  /** `originMs` is wall-clock time minus log time, or 0 if the voters' wall clocks disagree (F11). */
   | { readonly kind: "calendar"; readonly originMs: number }
   /** Resumes the expiry and trimming that a restore suspended. */
   | { readonly kind: "expiryResume" }
@@ -76,10 +76,10 @@ export interface ChosenLease {
 export interface StreamUpkeep {
   readonly kind: "streamUpkeep";
   readonly name: Uint8Array;
-  /** The stream's `version` when `seq` was computed. If it has changed since, nothing is trimmed. */
+  /** The stream's `version` when `seq` was computed. Nothing is trimmed if the version has changed since. */
   readonly version: number;
   readonly seq: number;
-  /** The cluster's wall-clock time. It is 0 while no majority agrees on one, so nothing ages out (F11). */
+  /** The cluster's wall-clock time (F11), or 0 if no majority agrees on it. With 0, nothing is removed by age. */
   readonly nowMs: number;
 }
 
@@ -98,7 +98,7 @@ export interface Envelope {
   readonly predecessor: number;
   /** The requesting user's number. Absent or 0 if there is no user. */
   readonly user?: number;
-  /** Set if a member forwards its users' writes in its own session. Ignored without `user`. */
+  /** Whether a member forwarded this write for a user, in the member's own session. Ignored without `user`. */
   readonly isForwarded?: boolean;
 }
 

@@ -20,7 +20,7 @@ import { NewerFormatError } from "../errors.js";
 export const LOG_FORMAT = 7;
 /** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
-/** Requires write permission on a lease's keys to renew it, and normalizes the permission on all keys. */
+/** Renewing a lease requires write permission on its keys, and the range of all keys is stored in one form. */
 export const PERMISSIONS_FORMAT = 7;
 /** Adds streams, counters, per-key expiry and the features that etcd's API needs. */
 export const STREAMS_FORMAT = 6;
@@ -56,7 +56,7 @@ export function formatOf(command: Command): number {
     case "hashPart":
       return 5;
     case "settingsChange":
-      // The entry carries the new format itself, so a member that does not support it stops here.
+      // An entry that raises `logFormat` is tagged with the new format, so a member that is too old stops at it.
       return Math.max(
         command.settings.logFormat ?? LOG_FORMAT_BASE,
         command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
@@ -71,10 +71,7 @@ function isNewOp(op: TxnOp): boolean {
   return op.kind === "txn" ? op.then.some(isNewOp) || op.else.some(isNewOp) : op.kind !== "delete";
 }
 
-/**
- * Checks the format byte at the start of an entry's body.
- * @throws {NewerFormatError} if the format is newer than `known`.
- */
+/** Checks the format byte of an entry's body. Throws `NewerFormatError` if the format is newer than `known`. */
 export function demandKnownFormat(format: number, known: number): void {
   if (format > known) throw new NewerFormatError("a log entry", { format, known });
 }

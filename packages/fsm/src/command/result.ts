@@ -2,7 +2,7 @@ import type { StreamInfo } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";
 
-/** The result of a command. Every replica computes the same one, and a retry in a session gets it again (F3). */
+/** The result of a command. It is the same on every replica, and a retry in a session returns it again (F3). */
 export type CommandResult =
   /** `previous` is null unless it was requested and the key existed. */
   | { readonly kind: "put"; readonly revision: number; readonly previous: KeyValue | null }
@@ -52,7 +52,7 @@ export type CommandResult =
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
-  /** A retried command was executed at `revision`, but its result was too large to keep or is now forbidden. */
+  /** A retried command was executed at `revision`. Its result was too large to keep, or the user may not see it. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
 
@@ -66,7 +66,6 @@ export interface Appended {
 export interface TxnOutcome {
   /** Whether all compares held, so that the `then` branch ran. */
   readonly succeeded: boolean;
-  /** One result per operation of the branch that ran. */
   readonly results: readonly OpResult[];
 }
 
@@ -86,7 +85,6 @@ export type OpResult =
 
 export type RefusalCode =
   | "LEASE_NOT_FOUND"
-  /** The session expired or was closed. */
   | "SESSION_EXPIRED"
   /** The command's predecessor has not been applied yet. Not recorded in the session. */
   | "OUT_OF_ORDER"
@@ -121,7 +119,7 @@ export type RefusalCode =
   | "ROLE_EXISTS"
   | "NOT_GRANTED"
   | "ROOT_NEEDED"
-  /** The key belongs to a stream or, if `facts.occupied` is set, a new stream's range holds ordinary keys. */
+  /** The key belongs to a stream. If `facts.occupied` is set, a new stream's range already holds ordinary keys. */
   | "RESERVED_KEY";
 
 /** A command that was refused and had no effect. `facts` has details, such as the limit that was exceeded. */
@@ -129,9 +127,9 @@ export interface Refused {
   readonly kind: "refused";
   readonly code: RefusalCode;
   readonly facts: Readonly<Record<string, number>>;
-  /** The beginning of the requested key for which a permission is missing. */
+  /** The key for which a permission is missing, truncated if it is long. */
   readonly key?: Uint8Array;
-  /** The affected stream and its fence, since a transaction may name several streams. */
+  /** The stream that caused the refusal, with its current fence. A transaction may name several streams. */
   readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }
 
@@ -139,10 +137,10 @@ export function refused(code: RefusalCode, facts: Readonly<Record<string, number
   return { kind: "refused", code, facts };
 }
 
-/** The name is only for the error message, and sessions store refusals without counting their size. */
+/** Sessions store refusals without counting their size, so the stream name in a refusal is truncated. */
 const REFUSED_NAME_BYTES_MAX = 128;
 
-/** Copies the name, because a session keeps the result longer than the entry's buffer. */
+/** Creates a refusal that names a stream. The name is copied, because the refusal outlives the entry's buffer. */
 export function refusedFor(
   code: RefusalCode,
   name: Uint8Array,

@@ -98,7 +98,6 @@ export function writeStreamInfo(writer: ByteWriter, info: StreamInfo): void {
   for (const name of INFO_NUMBERS) writer.varint(info[name]);
 }
 
-/** Copies the name and the fence. */
 export function readStreamInfo(reader: ByteReader): StreamInfo {
   const info = {
     name: Uint8Array.from(reader.blob()),

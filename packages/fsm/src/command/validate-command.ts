@@ -10,7 +10,7 @@ import { SETTING_NAMES } from "../state/settings.js";
 export interface CommandLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** The maximum operations per transaction, counting both branches and nested ones. Also limits compares. */
+  /** The limit on a transaction's operations, and separately on its compares. All branches count, at any depth. */
   readonly operationsMax: number;
   /** The maximum depth of nested transactions, counting the outermost. */
   readonly nestingMax: number;
@@ -33,11 +33,7 @@ export const DEFAULT_COMMAND_LIMITS: CommandLimits = {
   ttlMsMax: 10 * 365 * 24 * 60 * 60 * 1000,
 };
 
-/**
- * Validates a command before it is proposed.
- * @throws {CommandTooLargeError} if it exceeds a limit.
- * @throws {InvalidCommandError} if it is malformed.
- */
+/** Throws `CommandTooLargeError` if the command exceeds a limit, or `InvalidCommandError` if it is malformed. */
 export function validateCommand(command: Command, limits: CommandLimits): void {
   switch (command.kind) {
     case "put":
@@ -97,7 +93,7 @@ function checkValue(value: Uint8Array, limits: CommandLimits): void {
   checkCount("valueBytesMax", "bytes of a value", value.length, limits);
 }
 
-/** A range bound may be one byte longer than a key, because the successor of the longest key is. */
+/** A bound may be one byte longer than `keyBytesMax`, because the range of one key ends at that key plus "\0". */
 function checkRange({ start, end }: KeyRange, limits: CommandLimits): void {
   const bytesMax = limits.keyBytesMax + 1;
   if (start.length <= bytesMax && (end === null || end.length <= bytesMax)) return;
@@ -178,7 +174,7 @@ interface Writes {
   readonly deletes: { readonly start: string; readonly end: string | null }[];
 }
 
-/** As in etcd, no path may put a key twice, or both put and delete it: a key has one version per revision. */
+/** A key has one version per revision, so, as in etcd, no branch may put a key twice or both put and delete it. */
 function checkWrites(txn: Txn): Writes {
   const then = writesOf(txn.then);
   const otherwise = writesOf(txn.else);

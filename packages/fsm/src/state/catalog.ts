@@ -6,7 +6,6 @@ import { CatalogFormatError } from "../errors.js";
 export interface Route {
   readonly routeId: number;
   readonly start: Uint8Array;
-  /** Null means unbounded. */
   readonly end: Uint8Array | null;
   readonly groupId: number;
   /** Starts at 1 and increases with each change to this route. */
@@ -22,9 +21,8 @@ export interface Catalog {
   readonly routes: readonly Route[];
 }
 
-/** The catalog's name in the store's small state. */
 export const CATALOG_STATE = "catalog";
-/** The first catalog takes this revision on every node, so the first put gets revision 2, as in etcd. */
+/** The revision that writing the first catalog uses on every node. The first put gets revision 2, as in etcd. */
 export const CATALOG_REVISION = 1;
 
 export const FIRST_CATALOG: Catalog = {
@@ -33,10 +31,7 @@ export const FIRST_CATALOG: Catalog = {
   routes: [{ routeId: 1, start: new Uint8Array(), end: null, groupId: 1, version: 1 }],
 };
 
-/**
- * Durably writes the first catalog to a new store (S6), and does nothing if the store has one. Must be called before a
- * group is attached.
- */
+/** Durably writes the first catalog unless the store has one (S6). Must be called before a group is attached. */
 export async function bootstrapCatalog(store: Store): Promise<void> {
   if (store.state(CATALOG_STATE) !== null) return;
   invariant(store.revision === CATALOG_REVISION - 1, "only an empty store has no catalog");
@@ -46,10 +41,7 @@ export async function bootstrapCatalog(store: Store): Promise<void> {
   invariant(revision === CATALOG_REVISION, "the first catalog has the revision that is reserved for it");
 }
 
-/**
- * Returns the store's catalog, or null before `bootstrapCatalog`.
- * @throws {CatalogFormatError} if the catalog is malformed.
- */
+/** Returns the store's catalog, or null before `bootstrapCatalog`. Throws `CatalogFormatError` if it is malformed. */
 export function readCatalog(store: Store): Catalog | null {
   const bytes = store.state(CATALOG_STATE);
   return bytes === null ? null : decodeCatalog(bytes);

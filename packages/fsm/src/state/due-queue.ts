@@ -2,15 +2,14 @@
 export interface Due {
   readonly id: number;
   dueMs: number;
-  /** Whether the item was removed from the queue. */
   removed: boolean;
 }
 
-/** The heap is not rebuilt for fewer removed items than this. */
+/** The heap is rebuilt only if it holds at least this many removed items. */
 const REMOVED_MIN = 64;
 
 interface HeapNode {
-  /** `item.dueMs` when the node was last positioned, which is a lower bound on the deadline. */
+  /** The value of `item.dueMs` when the node was last positioned. The deadline may have been postponed since. */
   atMs: number;
   readonly item: Due;
 }
@@ -47,7 +46,6 @@ export class DueQueue<Item extends Due> {
     return this.#heap.length;
   }
 
-  /** Returns the item with the earliest deadline, or null if the queue is empty. */
   first(): Item | null {
     for (;;) {
       const top = this.#heap[0];

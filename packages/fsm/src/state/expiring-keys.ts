@@ -3,13 +3,13 @@ import { DUE_MARKS_FROM, dueMark } from "./lease-numbers.js";
 
 export interface DueKey {
   readonly key: Uint8Array;
-  /** The expiry time, in elapsed time (F11). */
+  /** The expiry time, on the same scale as `MachineState.elapsedMs` (F11). */
   readonly dueMs: number;
 }
 
 /**
- * Finds the keys that have their own expiry time, which are stored in the store's lease index. The fields of this class
- * are local to the replica, and no entry's result depends on them (F1).
+ * Finds the keys that have their own expiry time by reading the store's lease index. The fields of this class are local
+ * to the replica, and no entry's result depends on them (F1).
  */
 export class ExpiringKeys {
   readonly #store: Store;
@@ -33,7 +33,7 @@ export class ExpiringKeys {
     return earliestMs;
   }
 
-  /** Lists the keys from `from` on that expire before `toMs`, by time and then key. May overlap with `apply`. */
+  /** Lists the keys due between `from` and `toMs`, ordered by time and then key. May run concurrently with `apply`. */
   async between(
     from: DueKey,
     toMs: number,

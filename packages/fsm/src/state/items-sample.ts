@@ -17,7 +17,6 @@ export class ItemsSample<One extends Item> {
   readonly #items: readonly One[];
   readonly #write: (writer: ByteWriter, item: One) => void;
   readonly #early = new Map<number, Uint8Array>();
-  /** The index of the next item to encode. */
   #at = 0;
 
   constructor(items: Iterable<One>, write: (writer: ByteWriter, item: One) => void) {
@@ -74,7 +73,6 @@ export class ItemsSamples<One extends Item> {
     this.#write = write;
   }
 
-  /** Must be called before an item is changed or removed. */
   changing(item: One): void {
     if (this.#open.size === 0) return;
     for (const sample of this.#open) sample.changing(item);

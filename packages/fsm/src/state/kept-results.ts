@@ -11,8 +11,8 @@ const SLOTS_MIN = 8;
 const SLOTS_KEPT = 64;
 
 /**
- * One session's unacknowledged results, indexed by sequence number. Numbers arrive nearly in order and are discarded
- * from the low end, so a ring buffer stores a put's result without hashing or allocating.
+ * One session's unacknowledged results, indexed by sequence number. The numbers arrive nearly in order and the lowest
+ * are discarded first, which suits a ring buffer. Storing a put's result needs no hashing or allocation.
  */
 export class KeptResults {
   /** The length is a power of two. Sequence number `n` is at index `n % length`. */
@@ -22,7 +22,7 @@ export class KeptResults {
   /** The total `resultBytes` of the stored results. */
   bytes = 0;
 
-  /** The client has acknowledged all lower numbers, and their results are discarded. It never decreases. */
+  /** The results below this sequence number were acknowledged and discarded. The value never decreases. */
   get answeredBelow(): number {
     return this.#below;
   }
@@ -32,12 +32,11 @@ export class KeptResults {
     return this.#end;
   }
 
-  /** The count of numbers in [answeredBelow, end). Each occupies a slot, with or without a result. */
+  /** The number of slots in use. Every number in [answeredBelow, end) occupies a slot, even if it has no result. */
   get span(): number {
     return this.#end - this.#below;
   }
 
-  /** The ring's capacity. */
   get room(): number {
     return this.#slots.length;
   }

@@ -10,7 +10,10 @@ interface Handle {
   readonly endedAt: number;
 }
 
-/** Maps lease handles to 64-bit ids. A mapping outlives its lease, because old versions of keys refer to it. */
+/**
+ * Maps handles (see `HANDLES_FROM`) to 64-bit lease ids. A handle outlives its lease, because old versions of keys
+ * still refer to the handle.
+ */
 export class LeaseIds {
   /** Ordered by last change. A restart preserves the order. */
   readonly #byLease = new Map<number, Handle>();
@@ -31,7 +34,7 @@ export class LeaseIds {
     this.#set(lease, id, 0);
   }
 
-  /** Marks a lease as dead. Keeps at most `endedMax` such handles and evicts the oldest first. */
+  /** Marks a lease as dead. Only the handles of the last `endedMax` dead leases are kept. */
   ended(lease: number, revision: number, endedMax: number): void {
     const handle = this.#byLease.get(lease);
     if (handle === undefined) return;

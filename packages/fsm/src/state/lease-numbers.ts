@@ -1,8 +1,8 @@
 // The ranges of a key's lease number. They must match `lease-numbers.ts` in the protocol package.
 
-/** A lease's number is its entry's index. If a client has chosen that as an id, this offset is added. */
+/** A lease's number is the index of its grant entry, plus this offset if a client has chosen that index as an id. */
 export const SPARE_LEASES_FROM = 2 ** 50;
-/** A key with its own expiry time has this number plus that time, so the lease index sorts it by time (F9). */
+/** A key with its own expiry has this offset plus its expiry time as its lease number, which sorts by time (F9). */
 export const DUE_MARKS_FROM = 2 ** 51;
 /** Numbers from here on are handles for client-chosen ids that are negative or too large to use directly. */
 export const HANDLES_FROM = 2 ** 52;

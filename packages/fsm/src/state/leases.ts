@@ -7,11 +7,9 @@ import { ItemsSamples } from "./items-sample.js";
 interface Lease extends Due {
   readonly serial: number;
   readonly ttlMs: number;
-  /** The number of attached keys. */
   keys: number;
 }
 
-/** A lease as `lease list` and `lease ttl` show it. */
 export interface LeaseStatus {
   readonly lease: number;
   readonly ttlMs: number;
@@ -63,7 +61,7 @@ export class Leases {
     return lease.ttlMs;
   }
 
-  /** Called for the first entry of a term, because clients could not renew while there was no leader (F5). */
+  /** Called for the first entry of a term, because clients could not renew leases while there was no leader (F5). */
   renewAll(logTimeMs: number): void {
     this.#samples.changingAll(this.#byId.values());
     for (const lease of this.#byId.values()) lease.dueMs = renewed(lease, logTimeMs);
@@ -100,7 +98,6 @@ export class Leases {
     );
   }
 
-  /** Encodes a snapshot of the leases, in the order in which they were granted. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }

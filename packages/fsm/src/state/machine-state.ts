@@ -27,7 +27,7 @@ const SETTINGS_STATE = "settings";
 const STREAMS_STATE = "streams";
 const USERS_STATE = "users";
 
-/** The "small state": all replicated state except the keys. It is equal on all replicas at an index (F3). */
+/** The "small state": all replicated state except the keys. Replicas at the same index have the same state (F3). */
 export class MachineState {
   readonly sessions = new Sessions();
   readonly leases = new Leases();
@@ -45,11 +45,7 @@ export class MachineState {
   #catalog: Catalog;
   #ownsAllKeys: boolean;
 
-  /**
-   * Loads the state from the named pieces of a checkpoint. `piece` returns null for a missing piece.
-   * @throws {CatalogFormatError | SmallStateFormatError} if a piece is malformed.
-   * @throws {NewerFormatError} if a newer version wrote it.
-   */
+  /** Loads the state from the named pieces of a checkpoint. `piece` returns null for a missing piece. */
   constructor(groupId: number, piece: (name: string) => Uint8Array | null, logFormat = LOG_FORMAT) {
     this.#groupId = groupId;
     const bytes = piece(CATALOG_STATE);
@@ -82,7 +78,6 @@ export class MachineState {
     this.#ownsAllKeys = ownsAllKeys(catalog, this.#groupId);
   }
 
-  /** If true, route checks can be skipped. */
   get ownsAllKeys(): boolean {
     return this.#ownsAllKeys;
   }
@@ -126,7 +121,7 @@ export class MachineState {
     this.leaseIds.ended(lease, revision, this.settings.leasesMax);
   }
 
-  /** While there was no leader, clients could not renew anything (F5) and log time stood still (F11). */
+  /** Makes up for the time without a leader, when nothing could be renewed (F5) and log time stood still (F11). */
   beginTerm(revision: number): void {
     if (this.#hasCalendar) this.calendar.lapse(this.logTimeMs, revision);
     this.leases.renewAll(this.logTimeMs);
@@ -139,7 +134,7 @@ export class MachineState {
    */
   encode(sliceBytes = SLICE_BYTES): Iterable<readonly [name: string, bytes: Uint8Array]> {
     const { alarms, leaseIds, streams } = this;
-    // Pieces added in format 6 are omitted while empty, so that older members have the same set of pieces.
+    // Pieces added in log format 6 are omitted while empty, so that old and new members encode the same bytes.
     return slicesOf([
       [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
       [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],

@@ -106,8 +106,8 @@ export class Sessions {
 
   /**
    * Refuses a command permanently if its predecessor was refused, so that no append overtakes a failed one. An
-   * acknowledged predecessor is not checked: the client acknowledges a failure only when no successor is in flight
-   * (F3). The result is the same before and after `touch`.
+   * acknowledged predecessor is not checked, because a client acknowledges a failure only when no successor is in
+   * flight (F3). It makes no difference whether `touch` is called before or after this method.
    */
   predecessorRefusal(session: Session, { answeredBelow, predecessor }: Envelope): Refused | null {
     if (predecessor === 0 || predecessor < answeredBelow) return null;
@@ -151,7 +151,7 @@ export class Sessions {
     this.#span += results.span - span;
   }
 
-  /** Called for the first entry of a term, because clients could not renew while there was no leader (F5). */
+  /** Called for the first entry of a term, because clients could not renew sessions while there was no leader (F5). */
   renewAll(logTimeMs: number): void {
     this.#samples.changingAll(this.#byId.values());
     for (const session of this.#byId.values()) session.dueMs = logTimeMs + session.ttlMs;
@@ -162,7 +162,6 @@ export class Sessions {
     return this.#queue.due(logTimeMs, countMax).map((session) => session.id);
   }
 
-  /** Encodes a snapshot of the sessions, ordered by id. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }
@@ -201,9 +200,10 @@ export class Sessions {
   }
 
   /**
-   * Whether growing a session to `span` would exceed the limit for all sessions. Each session is guaranteed a fair
-   * share, so a client that never acknowledges cannot block the others. A number within the current span is always
-   * accepted: it needs no new slot, and refusing it would keep all later results unacknowledged.
+   * Whether growing a session to `span` slots would exceed `allResultsMax`. Each session is guaranteed a fair share, so
+   * a client that never acknowledges results cannot block the others. A command that fills a gap in the current span is
+   * always accepted. It needs no new slot, and the client cannot acknowledge any result beyond the gap until it has
+   * run.
    */
   #exceedsSpanLimit(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;

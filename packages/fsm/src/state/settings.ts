@@ -12,7 +12,7 @@ export interface Settings {
   readonly sessionsMax: number;
   /** How far a session's sequence numbers may run ahead of the results that its client has acknowledged. */
   readonly sessionResultsMax: number;
-  /** A larger result is not stored, and a retry learns only the revision at which the command ran. */
+  /** The maximum size of a stored result. For a larger result, a retry learns only the command's revision. */
   readonly resultBytesMax: number;
   /** The maximum total size of the stored results of all sessions. */
   readonly allResultBytesMax: number;
@@ -28,11 +28,11 @@ export interface Settings {
   readonly leasesMax: number;
   /** The maximum number of keys per lease, since a single entry must delete them all. */
   readonly leaseKeysMax: number;
-  /** The maximum number of keys that one clock entry deletes. It always expires at least one whole lease. */
+  /** The maximum number of keys that one clock entry deletes. The entry always expires at least one whole lease. */
   readonly leaseExpiryKeysMax: number;
   /** The newest log format that the leader may propose (see `LOG_FORMAT`). It never decreases. */
   readonly logFormat: number;
-  /** Absent until a leader sets it, since formats before 6 lack it. `DEFAULT_STREAMS_MAX` applies then. */
+  /** Added in log format 6. `DEFAULT_STREAMS_MAX` applies until a leader sets a value. */
   readonly streamsMax?: number;
 }
 
@@ -85,7 +85,7 @@ export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): 
   }
 }
 
-/** @throws {NewerFormatError} if `logFormat` is too new. It is encoded before any newer setting. */
+/** Throws `NewerFormatError` if `logFormat` is too new. That check comes before any unknown setting is reached. */
 export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMAT): Partial<Settings> {
   const settings: { -readonly [Name in keyof Settings]?: Settings[Name] } = {};
   for (let left = reader.varint(); left > 0; left--) {

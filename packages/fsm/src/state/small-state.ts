@@ -6,12 +6,10 @@ import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 /** The format of the named pieces in which `MachineState` is stored (F3). See docs/internals/command-format.md. */
 export const SMALL_STATE_FORMAT = 2;
 
-/** Returns the first slice of a piece. */
 export function pieceHead(): Uint8Array {
   return Uint8Array.of(SMALL_STATE_FORMAT);
 }
 
-/** Encodes a piece: the format byte, followed by the output of `write`. */
 export function encodePiece(write: (writer: ByteWriter) => void): Uint8Array {
   return written((writer) => {
     writer.byte(SMALL_STATE_FORMAT);
@@ -19,10 +17,7 @@ export function encodePiece(write: (writer: ByteWriter) => void): Uint8Array {
   });
 }
 
-/**
- * Decodes a whole piece with `read`. Does nothing if `bytes` is null.
- * @throws {SmallStateFormatError | NewerFormatError} if the piece is malformed or of a newer format.
- */
+/** Decodes a whole piece with `read`, unless `bytes` is null. Throws if the piece is malformed or too new. */
 export function decodePiece(
   name: string,
   bytes: Uint8Array | null,

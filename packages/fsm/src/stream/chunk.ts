@@ -1,5 +1,5 @@
-// A chunk holds the records of one append. This file encodes its key and header (docs/internals/command-format.md),
-// which clients decode with `chunk.ts` in the protocol package.
+// A chunk holds the records of one append. This file encodes a chunk's key and header, as described in
+// docs/internals/command-format.md. Clients decode them with `chunk.ts` in the protocol package.
 import type { KeyRange } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import { ByteReader } from "../bytes/byte-reader.js";
@@ -50,7 +50,7 @@ export function writeChunkKey(target: Uint8Array, name: Uint8Array, seq: number)
   return length + KEY_TAIL_BYTES;
 }
 
-/** Eight digits fit in a 32-bit integer, for which V8 turns division by ten into a multiplication. */
+/** Writes eight digits. They fit in a 32-bit integer, which lets V8 compile the division by ten as a multiplication. */
 function writeHalf(target: Uint8Array, from: number, half: number): void {
   let rest = half | 0;
   for (let at = from + HALF_DIGITS - 1; at >= from; at--) {

@@ -8,7 +8,7 @@ import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { APPENDS_PER_LOOK } from "./stream.js";
 import type { Stream } from "./stream.js";
 
-/** A fast pre-check that lets nearly every put avoid allocating a view of its key. */
+/** A fast pre-check on the raw bytes. It rules out nearly every put without allocating a view of the key. */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
   if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
   if (state.streams.size === 0 && state.streams.vacated.isEmpty) return false;
@@ -23,8 +23,8 @@ export function refuseStreamKey(key: Uint8Array, state: MachineState): Refused |
 }
 
 /**
- * Refuses to create a key that looks like a chunk key. Existing keys stay writable. The check starts with the cluster's
- * first stream, so that programs which predate streams can still write such keys.
+ * Refuses to create a key that looks like a chunk key. Existing keys stay writable. The check applies only once the
+ * cluster has created a stream, so that programs which predate streams can still write such keys.
  */
 export function refuseChunkLikeKey(
   key: Uint8Array,
@@ -35,7 +35,6 @@ export function refuseChunkLikeKey(
   return keys.peek(key) === null ? refused("RESERVED_KEY") : null;
 }
 
-/** Applies `refuseStreamKey` to each key, yielding after each one. */
 export function* refuseStreamKeys(
   keys: Iterable<Uint8Array>,
   state: MachineState,
@@ -60,7 +59,7 @@ export async function isOccupied(name: Uint8Array, store: Store, state: MachineS
   return found.entries.length > 0;
 }
 
-/** Refreshes `Stream.isBlankAhead`. Once true it stays true, since only the stream's appends write there. */
+/** Refreshes `Stream.isBlankAhead`. Once true, the flag stays true, since only appends write to a stream's range. */
 export async function lookAhead(stream: Stream, store: Store): Promise<void> {
   const { name, next } = stream;
   stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });

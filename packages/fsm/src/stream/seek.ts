@@ -1,4 +1,4 @@
-// Finds a chunk without scanning: by one reverse lookup for a sequence number, by bisection for a time or offset.
+// Finds a chunk without scanning. A sequence number takes one reverse lookup, and a time or offset a binary search.
 import { invariant } from "@raftkv/store";
 import type { HeldRevision } from "@raftkv/store";
 import { chunkKey, headOf } from "./chunk.js";
@@ -23,7 +23,7 @@ export async function chunkHolding(
   return seq <= head.seq ? head : lookBack(source, name, head.seq, seq);
 }
 
-/** Returns the first chunk that satisfies `holds`, or the tail. All later chunks must satisfy it too. */
+/** Returns the first chunk that satisfies `holds`, or the tail. Every chunk after a match must also match. */
 export async function firstChunkWhere(
   source: ChunkSource,
   { name, head, tail }: ChunkSpan,

@@ -1,4 +1,4 @@
-// Stream changes other than appends. Each is planned while applying is paused, then takes effect atomically.
+// Stream changes other than appends. Each is planned while no other entry is applied, then takes effect atomically.
 import type { StreamChange } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import { chunkKey, seqOf, streamRange } from "./chunk.js";
@@ -14,16 +14,15 @@ import type { ChunkSource } from "./seek.js";
 import type { Stream } from "./stream.js";
 import type { Streams } from "./streams.js";
 
-/** How many chunks a stream deletion removes at once. The name of a shorter stream is free immediately. */
+/** The most chunks that deleting a stream removes at once. The name stays reserved until upkeep removes the rest. */
 const DELETE_CHUNKS_MAX = 10_000;
-/** How many chunks a trim or upkeep removes at once. It is small because later entries have to wait. */
+/** The most chunks that a trim or upkeep removes at once. The limit is low because later entries have to wait. */
 const TRIM_CHUNKS_MAX = 1_000;
 
 type ChangeCommand = Extract<Command, { readonly kind: "streamChange" }>;
 export type StreamCommand = ChangeCommand | StreamUpkeep;
 
 export interface StreamPlan {
-  /** The keys of the chunks to delete. */
   readonly keys: readonly Uint8Array[];
   /** Updates the stream. `revision` is the store's revision after the deletions. */
   readonly conclude: (revision: number) => CommandResult;

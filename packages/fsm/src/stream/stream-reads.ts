@@ -11,7 +11,7 @@ export interface SoughtChunk {
   /** The revision at which `stream` was read. */
   readonly revision: number;
   readonly stream: StreamInfo | null;
-  /** The chunk's first sequence number, or the stream's next one if no chunk matches. */
+  /** The chunk's first sequence number, or the stream's next sequence number if no chunk matches. */
   readonly chunk: number;
 }
 
@@ -30,14 +30,12 @@ export class StreamReads {
     return this.#streams.size;
   }
 
-  /** The number of chunks, over all streams, that are trimmed but not yet deleted. */
   get chunksWaiting(): number {
     let chunks = 0;
     for (const stream of this.#streams.all()) chunks += stream.chunksWaiting;
     return chunks;
   }
 
-  /** The total size of the records in all streams. */
   get bytes(): number {
     let bytes = 0;
     for (const { head, tail } of this.#streams.all()) bytes += tail.offset - head.offset;

@@ -9,15 +9,15 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
-/** The lookup in `lookAhead` pays for itself only after several hundred appends. */
+/** `lookAhead` runs at most once per this many appends. It takes several hundred appends to recoup its cost. */
 export const APPENDS_PER_LOOK = 1_024;
 
-/** A stream's metadata. It changes atomically with the chunks (F7), and only after `Streams.changing`. */
+/** A stream's metadata, which changes atomically with the chunks (F7). Call `Streams.changing` before any change. */
 export class Stream {
   /** The stream's id, taken from `Streams.nextVersion`. */
   readonly serial: number;
   readonly name: Uint8Array;
-  /** Taken from the same counter whenever the settings change. */
+  /** A new value is taken from `Streams.nextVersion` whenever the settings change. */
   version: number;
   settings: StreamSettings = NO_STREAM_SETTINGS;
   fence: Uint8Array = NO_FENCE;
@@ -27,7 +27,7 @@ export class Stream {
   head: ChunkPosition;
   /** The sequence number of the next record. */
   next = 0;
-  /** `tail` is stored as plain fields. With many streams, an object per append would survive two scavenges. */
+  /** `tail` is stored as plain fields, because an object per append would often live long enough to burden the GC. */
   #offset = 0;
   #ordinal = 0;
   #timestampMs = 0;
@@ -41,8 +41,7 @@ export class Stream {
   isDeleting = false;
   /**
    * Whether the store has no keys from the tail on, not even tombstones of an earlier stream with this name. If so, a
-   * chunk is written without looking up its previous version. The flag is local to the replica and affects only
-   * performance (F1).
+   * chunk is written without looking up its previous version. The flag is not replicated and only affects speed (F1).
    */
   isBlankAhead = false;
   /** The number of standalone appends until `lookAhead` checks `isBlankAhead` again. */

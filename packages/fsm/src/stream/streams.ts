@@ -11,11 +11,9 @@ export interface StreamsQuery {
   /** Lists only names after this one. Null starts at the beginning. */
   readonly after: Uint8Array | null;
   readonly limit: number;
-  /** Streams for which this returns false are omitted. */
   readonly isShown?: (name: Uint8Array) => boolean;
 }
 
-/** The replicated metadata of all streams. */
 export class Streams {
   /** Ordered by stream id. */
   readonly #byName = new Map<string, Stream>();
@@ -30,7 +28,7 @@ export class Streams {
   /** The number of records that this replica has appended since it was opened. Not replicated. */
   appended = 0;
   readonly vacated = new VacatedNames();
-  /** Names whose range `isOccupied` found blank. Keyed by identity, so each applies only to its own command. */
+  /** The names whose range `isOccupied` found blank. Keying by buffer identity limits each finding to one command. */
   readonly foundBlank = new WeakSet<Uint8Array>();
 
   /** Includes streams that are being deleted. */

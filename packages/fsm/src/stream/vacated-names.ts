@@ -1,13 +1,13 @@
 import { nameOf } from "../bytes/bytes.js";
 
-/** Scanning the tombstones of fewer chunks than this takes only a few milliseconds. */
+/** Streams with fewer chunks are not remembered, since scanning their tombstones takes only a few milliseconds. */
 const LONG_CHUNKS = 1_000;
 const NAMES_MAX = 4_096;
 
 /**
- * Remembers the names of long, deleted streams whose range has had no ordinary writes since. Recreating such a stream
- * can skip the scan over its tombstones, which would block all later entries. The cache is local to the replica, and a
- * replica without it gets the same answer by scanning (F1).
+ * Creating a stream scans its key range for ordinary keys. If a long stream with the same name was deleted, that scan
+ * crosses many tombstones and delays all later entries. This cache avoids the scan by remembering such names until an
+ * ordinary key is written in their range. It is not replicated, since the scan gives the same answer (F1).
  */
 export class VacatedNames {
   /** Oldest first. A name stays here when a new stream reuses it, because the tombstones stay too. */

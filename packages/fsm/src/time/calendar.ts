@@ -4,22 +4,22 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command } from "../command/command.js";
 import { HistoryAges } from "./history-ages.js";
 
-/** Wall clocks within this distance agree. Gaps are shortened by it, so that skew expires nothing early. */
+/** Two wall clocks agree if they are this close. Each gap is reduced by this much, so skew expires nothing early. */
 export const CLOCK_TOLERANCE_MS = 1_000;
 
 /**
  * - `current`: this term's leader has logged the wall-clock time agreed by the voters.
- * - `lapsed`: real time may have passed that log time does not include.
- * - `forfeited`: a key was given a TTL while lapsed. The gap predates that key, so it is not counted.
+ * - `lapsed`: there may be a gap, that is, real time that log time does not include.
+ * - `forfeited`: a key was given a TTL while lapsed. The gap is ignored, since counting it would expire that key early.
  */
 const STATES = ["current", "lapsed", "forfeited"] as const;
 
 export type CalendarView = Readonly<Pick<Calendar, "originMs" | "skippedMs" | "isHeld" | "isCurrent">>;
 
 /**
- * Relates log time to wall-clock time (F11). Log time stands still while there is no leader. This class sums those gaps
- * as measured by the wall clock. Log time plus that sum is the *elapsed time*, which drives key expiry and history
- * retention and never decreases.
+ * Relates log time to wall-clock time (F11). Log time stands still while there is no leader, and this class measures
+ * each such gap by the wall clock. Log time plus all gaps is the *elapsed time*. Elapsed time never decreases, and it
+ * drives key expiry and history retention.
  */
 export class Calendar {
   /** Wall-clock time minus log time, as last logged by a leader, or 0 if never logged. */
@@ -37,7 +37,7 @@ export class Calendar {
     return this.#state === "current";
   }
 
-  /** Samples the age of `revision` before log time advances. While lapsed, ages are unknown. */
+  /** Records in `history` when `revision` was current, unless a gap of unknown length is still to be added. */
   advancing(fromMs: number, toMs: number, revision: number): void {
     if (this.isCurrent) this.history.advancing(fromMs + this.skippedMs, toMs + this.skippedMs, revision);
   }
@@ -57,7 +57,7 @@ export class Calendar {
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    // A corrected clock seldom returns to exactly where it was, so half the distance counts as a return.
+    // A clock that was set back is seldom corrected exactly, so a jump of at least half the distance counts as the fix.
     else if (gapMs >= this.#setBackMs / 2) {
       const returnedMs = Math.min(gapMs, this.#setBackMs);
       gapMs -= returnedMs;
@@ -68,7 +68,7 @@ export class Calendar {
     this.#state = "current";
   }
 
-  /** Called when log format 7 takes effect. Earlier age samples differ between replicas and are discarded. */
+  /** Called when log format 7 takes effect. The samples in `history` differed between replicas until now. */
   becomeReplicated(): void {
     this.history.clear();
     this.#state = "lapsed";

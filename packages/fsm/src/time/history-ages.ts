@@ -3,7 +3,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 
 /** The last revision in each interval of this length is sampled. */
 const SLOT_MS = 100;
-/** Samples are thinned to a spacing of at most this fraction of their age, so a year needs a few hundred. */
+/** The distance between samples may grow to this fraction of their age. A year then takes a few hundred samples. */
 const SPACING = 1 / 10;
 
 interface Sample {
@@ -25,7 +25,7 @@ export class HistoryAges {
     const samples = this.#samples;
     if (samples.at(-1)?.revision === revision) return;
     samples.push({ atMs, revision });
-    // Drops at most one redundant sample for each new one, and never the oldest.
+    // Each new sample evicts at most one sample whose neighbors are close enough together. The oldest always stays.
     const spare = samples.findLastIndex((_, at) => {
       const [before, after] = [samples[at - 1], samples[at + 1]];
       if (before === undefined || after === undefined) return false;

@@ -1,18 +1,13 @@
 /**
- * The leader's log time (F5): the last timestamp in the log, plus the monotonic time since the first entry of this term
- * was applied. Time before that entry does not count, and the entry renews all leases and sessions, so nothing expires
- * early. Uncommitted timestamps from this server's earlier terms do not count either. Within a term the clock never
- * goes back.
+ * The leader's log time (F5). The clock starts when the first entry of the term is applied, at the state machine's log
+ * time, and then follows a monotonic clock. Nothing expires early, because the time without a leader is not counted.
+ * Timestamps that this server issued in earlier terms but never committed are ignored.
  */
 export class LogClock {
   #lastMs = 0;
   #base: { readonly nowMs: number; readonly logTimeMs: number } | null = null;
 
-  /**
-   * Starts the clock once the first entry of this leader's term is applied.
-   * @param nowMs the time on a monotonic clock.
-   * @param logTimeMs the state machine's log time after that entry.
-   */
+  /** Starts the clock at `logTimeMs`, the log time after the term's first entry. `nowMs` is a monotonic time. */
   elected(nowMs: number, logTimeMs: number): void {
     this.#base = { nowMs, logTimeMs };
   }
