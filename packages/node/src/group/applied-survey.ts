@@ -7,7 +7,7 @@ import { dataMembers } from "./replica/hash-reports.js";
 
 /** Client reads are numbered from 1, so this id is free. */
 const OWN_READ_ID = 0;
-/** Rounds start at a random number below this, so that a response to a previous process matches no current round. */
+/** The first round number is random, below this limit, so a late response to an earlier process matches no round. */
 const FIRST_ROUND_MAX = 2 ** 47;
 
 type SurveyStatus = Pick<RaftStatus, "configuration" | "configurationIndex" | "currentTerm" | "leader">;
@@ -32,11 +32,11 @@ export interface SurveyOutcome {
 }
 
 /**
- * Asks the other members whether any has applied more of the log than this one (R29).
+ * Lets a read skip the wait for committed entries that no member has applied yet (R29).
  *
- * No client learns of an entry until some server has applied it (C8), so that is when the entry takes effect. If no
- * server was ahead of this store when a read arrived, the store has everything the read must see, however much more is
- * committed. This holds for most of a large deletion, which is slow on all members at the same time.
+ * No client learns of an entry until some server has applied it (C8). A survey asks the other members how far they have
+ * applied. If none was ahead of this store when a read arrived, the store already has everything that the read must
+ * see. This is usually the case during a large deletion, because all members apply it slowly at the same time.
  */
 export class AppliedSurvey {
   readonly #options: AppliedSurveyOptions;
@@ -44,7 +44,6 @@ export class AppliedSurvey {
   #nextRound = this.#firstRound;
   /** Each member's latest response. */
   readonly #answers = new Map<ServerId, SurveyResponse>();
-  /** The first read index since the node started. The store is no substitute, because a restart rolls it back (S3). */
   #firstReadIndex: LogIndex | null = null;
   #isReading = false;
 
@@ -57,12 +56,12 @@ export class AppliedSurvey {
     return this.#nextRound;
   }
 
-  /** An upper bound on the index that earlier processes of this server applied, or null until it is known. */
+  /** An upper bound on the index applied before the last restart, or null. A restart rolls the store back (S3). */
   get firstReadIndex(): LogIndex | null {
     return this.#firstReadIndex;
   }
 
-  /** Requests the first read index early, because one obtained during a large deletion would include the deletion. */
+  /** Requests the first read index early. An index obtained during a large deletion would include the deletion. */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;
     if (this.#options.standing().leader === null) return;
@@ -70,7 +69,7 @@ export class AppliedSurvey {
     this.#options.read(OWN_READ_ID);
   }
 
-  /** A read index granted by a lease is ignored, because the lease is not checked again afterwards (R19). */
+  /** Records the first read index. A lease's grant is ignored, because nothing here rechecks the lease (R19). */
   granted({ index, leaseEndMicros }: ReadGrant): void {
     if (leaseEndMicros === null) this.#firstReadIndex ??= index;
   }
@@ -103,13 +102,14 @@ export class AppliedSurvey {
     }
   }
 
-  /** Returns null unless the responses prove that no member was ahead. The result is valid for this event-loop turn. */
+  /** Returns null unless the responses prove that no member was ahead. The result expires with the event-loop turn. */
   outcome(): SurveyOutcome | null {
     const now = this.#options.standing();
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = now;
     if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
-    // The next entry must be this leader's, whose response then proves that only current members have received it.
+    // The last applied entry must be from the current term, so that the next entry comes from the current leader. That
+    // leader's response then proves that only current members have received the next entry.
     if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
       return null;
     let round = Infinity;

@@ -5,8 +5,8 @@ import type { GroupParts } from "./group-parts.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
 /**
- * The order of these steps matters. Entries are handed to the log before anything reads them, and a message that
- * promises durability waits for the disk (R1).
+ * Carries out a Ready from the Raft core. The order matters: entries are handed to the log before anything reads them,
+ * and a message that promises durability waits for the disk (R1).
  */
 export function carryOut(ready: Ready<LogProposal>, parts: GroupParts, logger: Logger): void {
   const { applier, bodies, data, duties, leadership, logWrites, members } = parts;

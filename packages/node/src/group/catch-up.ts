@@ -5,19 +5,19 @@ import type { Logger } from "../log-lines/logger.js";
 import type { Pace } from "./raft-options.js";
 import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
-/** Only a member that is more than this many entries behind is throttled. A closer one may be needed for a quorum. */
+/** A member is throttled only if it lags by more entries than this. A closer member may be needed for a quorum. */
 const FAR_ENTRIES = 20_000;
 /** The gap should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, which closes it in 200 seconds. */
 const PROGRESS_MS = 4_000;
 const PROGRESS_PART = 0.02;
 /** The throttle is tightened when the gap shrinks this many times faster than required. */
 const EASY_FACTOR = 2;
-/** Appends wait while the apply backlog is larger than this, since more entries would only burden the leader. */
+/** Appends wait while more entries than this are unapplied. Fetching more would only burden the leader. */
 const UNAPPLIED_MAX = 8_192;
 const APPLY_WAIT_MS = 5;
-/** The most bytes of appends processed in one event-loop turn, which takes a few milliseconds (C5). */
+/** The most bytes of appends to process in one event-loop turn. This amount takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
-/** This exceeds any leader's in-flight window. Appends beyond it are dropped, and the leader resends them (C7). */
+/** This limit exceeds any leader's in-flight window. The leader resends appends that are dropped beyond it (C7). */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
@@ -25,16 +25,14 @@ type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
 export interface CatchUpOptions {
   readonly pace: Pick<Pace, "electionTimeoutMs">;
   readonly cpuThrottle: CpuThrottle;
-  /** Returns the number of committed entries that have not been applied. */
   readonly unapplied: () => number;
   readonly logger: Logger;
 }
 
 /**
- * Throttles appends on a member that is far behind. They are passed to the core as `CpuThrottle` allows and no faster
- * than they are applied, so a shared machine can still serve clients and the leader does no needless disk reads.
- * Appends near the end of the log, and all other messages, are not throttled. If commits depend on this member, client
- * load stops and the throttle opens by itself.
+ * Throttles appends on a member that is far behind. Appends reach the core as `CpuThrottle` allows, and no faster than
+ * entries are applied. This leaves CPU for clients on a shared machine and spares the leader needless disk reads. If
+ * commits depend on this member, client writes stall, the machine goes idle and the throttle opens.
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
@@ -44,14 +42,12 @@ export class CatchUp {
   #timer: Timer | null = null;
   /** When the sender of the held appends was last heard from. */
   #heardMs = 0;
-  /** Whether that sender appears to have gone silent. */
   #seemsSilent = false;
   #checkedMs = 0;
   /** The number of missing entries at the last progress check, or 0 when not catching up. */
   #lastLag = 0;
   #largestLag = 0;
 
-  /** `take` receives the held appends in order. */
   constructor(options: CatchUpOptions, take: (append: Append) => void) {
     this.#options = options;
     this.#take = take;
@@ -76,7 +72,7 @@ export class CatchUp {
     return true;
   }
 
-  /** Drops the appends held from `peer`. If it is still the leader, it resends them (R4). */
+  /** Drops the appends held from `peer`. If `peer` is still the leader, it resends them (R4). */
   connectionLost(peer: ServerId): void {
     if (this.#held[0]?.from === peer) this.drop();
   }
@@ -99,7 +95,7 @@ export class CatchUp {
         this.drop();
         return;
       }
-      // This process may have been paused, so pending input is read before the appends are dropped.
+      // The leader may only seem silent because this process was paused. Read pending input, then check again.
       this.#seemsSilent = true;
       const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#next()), 1);
       this.#timer = timer;
@@ -117,7 +113,6 @@ export class CatchUp {
     this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
 
-  /** An append that exceeds the limit by itself is accepted when nothing else is held. */
   #isFullWith({ entries }: Append): boolean {
     return this.#held.length > 0 && this.#heldBytes + entries.length > HELD_BYTES_MAX;
   }
@@ -134,7 +129,7 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // The leader resends all dropped appends. If a bad one arrives unthrottled, the connection is closed (C6).
+      // A malformed append is resent by the leader. If it then arrives unthrottled, the connection is closed (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }

@@ -25,7 +25,7 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly onApplied: () => void;
   /** Called on a fatal error, such as a violated invariant or a failure of the log or the store (R17, W1, F4). */
   readonly onFailed: (error: unknown) => void;
-  /** Called when the damaged store starts healing. Clients must use other members until it is replaced (S12). */
+  /** Called when a damaged store starts healing. Clients must use other members until the store is replaced (S12). */
   readonly onHealing: () => void;
   /** Called when this replica's hash differs from the majority's. */
   readonly onDiffers: (error: ReplicaDiffersError) => void;

@@ -54,7 +54,6 @@ export interface RecoveredGroup {
 /** Callbacks from the parts into the group's event loop. None is called while the group is being assembled. */
 export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"> {
   readonly isStopped: () => boolean;
-  /** Schedules a turn of the group's event loop. */
   readonly schedule: () => void;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   /** Passes a message that was held back to the Raft core. */
@@ -62,7 +61,7 @@ export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"
   readonly onPersisted: (write: StorageWrite) => void;
   /** Called when a snapshot that covers the log up to `index` has been installed. */
   readonly onInstalled: (index: LogIndex) => void;
-  /** Called when the store is found damaged, so that pending requests cannot be answered from it. */
+  /** Called when the store is found damaged. Pending requests can no longer be answered. */
   readonly onHealing: () => void;
   /** Stops the loop and notifies the host. The error is ignored if the group has already stopped. */
   readonly onFailed: (error: unknown) => void;
@@ -207,7 +206,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   };
 }
 
-/** Builds the queue of linearizable reads, and the two mechanisms that let them bypass a slow entry (R28, R29). */
+/** Builds the queue of linearizable reads, and the two mechanisms that let a read bypass a slow entry (R28, R29). */
 function assembleReads(
   host: GroupHost,
   { raft, replica }: RecoveredGroup,
@@ -226,7 +225,7 @@ function assembleReads(
     self: serverId(host.record.serverId),
     standing: () => raft.status(),
     applied: () => replica.store?.applied ?? null,
-    // The survey was introduced with this log format. An older version would close the connection on receiving it.
+    // Surveys were introduced with STREAMS_FORMAT. An older member would close the connection on receiving one.
     mayAsk: (member) => (host.logFormatOf(member) ?? 0) >= STREAMS_FORMAT,
     send: (member, message) => host.send(member, "snapshot", encodeSurveyMessage(message)),
     read: (readId) => step({ kind: "readByMajority", readId }),
@@ -304,7 +303,6 @@ function assembleHealing(
   });
 }
 
-/** Builds the checkpointer, and the compaction of the log that follows each checkpoint (W5). */
 function assembleCheckpointer(
   { id: group, log, logger, onFailed, options, space, timings }: GroupHost,
   { applier, data, raft, step }: Pick<GroupParts, "raft" | "data" | "applier"> & Pick<GroupLoop, "step">,

@@ -71,7 +71,6 @@ export class Group {
     return this.#parts.applier.appliedIndex;
   }
 
-  /** See `AppliedSurvey.firstReadIndex`. */
   get firstReadIndex(): LogIndex | null {
     return this.#parts.reads.firstReadIndex;
   }
@@ -120,7 +119,7 @@ export class Group {
     return leasesOf(this.status, monotonicMicros());
   }
 
-  /** Counts the reads granted by the leader lease, and those whose lease expired before the reply (R19). */
+  /** The number of reads granted by the leader lease, and the number whose lease expired before the reply (R19). */
   get leaseReads(): PendingReads["leases"] {
     return this.#parts.reads.leases;
   }
@@ -138,7 +137,6 @@ export class Group {
     return this.#parts.leadership.leader;
   }
 
-  /** Whether the Raft core is the leader right now. */
   get leads(): boolean {
     return !this.#stopped && this.#parts.raft.isLeader;
   }
@@ -163,7 +161,7 @@ export class Group {
     this.#schedule();
   }
 
-  /** Notes that a client is about to read this replica, so committed entries are applied without delay for a while. */
+  /** Notes that a client is about to read this replica. For a while, committed entries are then applied at once. */
   willRead(): void {
     this.#parts.readers.noteRead();
     this.#parts.applier.hurry();
@@ -182,7 +180,7 @@ export class Group {
    */
   receive(frame: PeerFrame): void {
     if (this.#stopped) return;
-    // The clock is read after the messages arrived, so the promise not to vote never starts too early (R19).
+    // Read the clock only now, so that this server's promise not to vote never starts before the message came (R19).
     const nowMicros = monotonicMicros();
     for (const received of frame.messages)
       if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
@@ -215,7 +213,7 @@ export class Group {
       catchUp.connectionLost(event.peer);
       this.healing?.connectionLost(event.peer);
     }
-    // These events usually leave the core idle. Scheduling a turn for each would cost a follower three turns per batch.
+    // These events usually leave the core idle. A turn for each would cost a follower three turns per batch.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }
@@ -225,7 +223,7 @@ export class Group {
     return this.#stopped ? null : this.#parts.checkpointer.now();
   }
 
-  /** Transfers leadership (§3.10). A running transfer is left alone, since a second request would seem to fail it. */
+  /** Transfers leadership (§3.10), unless a transfer is running: refusing a second one would look like a failure. */
   handOver(): void {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
   }
@@ -255,7 +253,7 @@ export class Group {
     this.#abandon();
   }
 
-  /** Stops accepting work. Each pending request fails with an error that says if it may have taken effect (C4). */
+  /** Stops accepting work. Each pending request fails with an error that says whether it may have taken effect (C4). */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#parts.catchUp.drop();
@@ -265,7 +263,7 @@ export class Group {
     await this.#parts.checkpointer.idle();
   }
 
-  /** Fails the pending requests. Other members still apply the writes, but this one cannot know the results (C1). */
+  /** Fails the pending requests. Other members still apply the writes, but this member cannot know the results (C1). */
   #healingBegan(): void {
     this.#parts.writes.abandon();
     this.#parts.reads.abandon();
@@ -279,7 +277,7 @@ export class Group {
     this.members.abandon();
   }
 
-  /** Runs an action on the core; an exception is fatal. With `skipsIdleTurn`, an idle core gets no further turn. */
+  /** Runs an action on the core and schedules a turn. `skipsIdleTurn` omits the turn if the core is left idle. */
   #step(action: () => void, skipsIdleTurn = false): void {
     if (this.#stopped) return;
     try {

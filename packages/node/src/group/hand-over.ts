@@ -1,14 +1,13 @@
-/** The pause between transfers. It doubles each time, so that two full nodes do not pass leadership back and forth. */
+/** The pause between transfers doubles each time, so two nodes with full disks do not keep trading leadership. */
 const PAUSE_MS = { first: 1_000, last: 60_000 };
 
-/** The part of a group that `HandOver` needs. */
 export interface LeadingGroup {
   readonly leads: boolean;
   /** Transfers leadership to the most suitable member (§3.10). */
   handOver(): void;
 }
 
-/** Transfers leadership away from a leader whose disk is full or stalled, since another member's may work (W12). */
+/** Transfers leadership away from a leader whose disk is full or stalled. Another member's disk may work (W12). */
 export class HandOver {
   readonly #group: LeadingGroup;
   #pauseMs = PAUSE_MS.first;

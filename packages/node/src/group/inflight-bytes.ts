@@ -14,12 +14,11 @@ export function largestWriteBytes(sizes: FrameSizes): number {
   return entryBytes(clientFrameBytes(sizes) + COMMAND_OVERHEAD_BYTES);
 }
 
-/** Returns `--append-inflight-bytes`, raised to the largest possible write so that every write can proceed (C2). */
+/** Returns `--append-inflight-bytes`, raised if necessary so that the largest possible write fits (C2). */
 export function inflightBytesMax(options: Sizes): number {
   return Math.max(options.appendInflightBytes, largestWriteBytes(options));
 }
 
-/** Logs a warning if `inflightBytesMax` had to raise the configured limit (C2). */
 export function warnOfRaisedLimit(options: NodeOptions, logger: Logger): void {
   const { appendInflightBytes } = options;
   const limitBytes = inflightBytesMax(options);

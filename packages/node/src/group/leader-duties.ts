@@ -58,7 +58,6 @@ export interface LeaderDutiesOptions {
   readonly time: LeaderCalendar;
   /** How long old revisions are kept. With 0 they are kept until a client compacts them. */
   readonly historyKeepMs: number;
-  /** Returns the store's compaction floor. */
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -73,14 +72,14 @@ export interface LeaderDutiesOptions {
 export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
   readonly #clock = new LogClock();
-  /** The no-op that started this term, until it is applied. The leader proposes nothing by itself before then. */
+  /** The no-op that started this term, or null once it is applied. The leader's own proposals wait for that. */
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
-  /** The settings last found to be up to date. Comparing them on every call takes a sixth of an idle leader's CPU. */
+  /** Caches the settings last found up to date. Comparing on every call would take a sixth of an idle leader's CPU. */
   #settled: Settings | null = null;
-  /** The one proposal in flight. It is cleared on losing leadership, since its index may then never be applied. */
+  /** The leader's own proposal in flight. It is cleared when leadership is lost, because no result may ever arrive. */
   #proposed: LogProposal | null = null;
-  /** Whether that proposal raises the log format. */
+  /** Whether `#proposed` raises the log format. */
   #raises = false;
   #upkeep: Upkeep | null = null;
   /** No compaction is proposed before this log time. */
@@ -166,7 +165,7 @@ export class LeaderDuties {
     return proposal;
   }
 
-  /** True while a background search runs, whose result the next tick proposes. */
+  /** True while a background scan is running. The next tick after the scan proposes its result. */
   get isScanning(): boolean {
     return this.#upkeep?.isScanning === true;
   }
@@ -225,7 +224,6 @@ function isSame(a: Settings, b: Partial<Settings>): boolean {
   return (Object.keys(b) as (keyof Settings)[]).every((name) => a[name] === b[name]);
 }
 
-/** Whether the result belongs to a command that the leader proposed by itself. */
 export function isOwn({ kind }: CommandResult): boolean {
   return kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "upkeep";
 }

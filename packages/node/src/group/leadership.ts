@@ -4,7 +4,6 @@ import type { Logger } from "../log-lines/logger.js";
 
 export interface LeadershipOptions {
   readonly logger: Logger;
-  /** Returns a member's name and client address as a leader hint. */
   readonly hintOf: (server: ServerId, term: Term) => LeaderHint | null;
   readonly onLeaderChanged: (leader: LeaderHint | null) => void;
 }

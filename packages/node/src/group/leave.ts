@@ -2,9 +2,8 @@ import type { ServerId } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Group } from "./group.js";
 
-/** The polling interval while waiting for a new leader. */
 const POLL_MS = 2;
-/** The total wait, in election timeouts. A failed transfer takes one. */
+/** The limit on the total wait, in election timeouts. A failed transfer takes one timeout. */
 const TIMEOUTS_MAX = 3;
 
 export interface LeaveOptions {
@@ -12,7 +11,6 @@ export interface LeaveOptions {
   readonly transport: {
     reaches(member: ServerId): boolean;
   };
-  /** Whether the node has failed in the meantime, so that waiting is pointless. */
   readonly hasFailed: () => boolean;
   /** Makes the node reject further client writes. */
   readonly takeNoMore: () => void;
@@ -30,7 +28,7 @@ export async function leave(group: Group, options: LeaveOptions): Promise<void> 
     group.handOver();
     await pause(POLL_MS);
   }
-  // No member took over. Unless new writes are rejected, the last ones would never get a reply.
+  // If no member took over, reject new writes. The last writes accepted would otherwise never get a reply.
   if (group.leads) takeNoMore();
   while (group.pendingWrites > 0 && group.leader !== null && mayWait()) await pause(POLL_MS);
 }

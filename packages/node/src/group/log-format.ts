@@ -7,7 +7,7 @@ type ConfigurationState = Pick<Raft<LogProposal>, "commitIndex" | "configuration
 
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Returns the newest log format that all members and witnesses support. Null if unknown or membership is changing. */
+/** Returns the newest log format that every member supports, or null if it is unknown or membership is changing. */
 export function formatOfAll(
   { commitIndex, configuration, configurationIndex }: ConfigurationState,
   formatOf: (server: ServerId) => number | null,
@@ -24,8 +24,8 @@ export function formatOfAll(
 }
 
 /**
- * Checks the format of all unapplied entries, so that the server fails at startup instead of while applying one.
- * @throws {NewerFormatError} if a newer version proposed one of them.
+ * Checks the log format of all unapplied entries, so that an unknown format fails the startup and not a later apply.
+ * @throws {NewerFormatError} if a newer version proposed one of the entries.
  */
 export async function demandKnownFormats(
   log: LogWriter,

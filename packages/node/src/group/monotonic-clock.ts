@@ -1,6 +1,6 @@
 import { performance } from "@raftkv/protocol/timers";
 
-/** The monotonic clock for leader leases. It is always positive, and runs on while the process is paused (R19). */
+/** The monotonic clock for leader leases. It is always positive, and advances while the process is paused (R19). */
 export function monotonicMicros(): number {
   return Math.floor(performance.now() * 1000) + 1;
 }

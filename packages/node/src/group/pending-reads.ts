@@ -8,7 +8,7 @@ import type { ReadSubject, UnappliedEntries } from "./unapplied-entries.js";
 export interface ReadPermit {
   /**
    * Whether the result may be sent. Call this after reading, in the same event-loop turn as the reply, because the
-   * lease may have expired while the process was paused (R19). If it has, the read is confirmed again by a majority.
+   * lease may have expired while the process was paused (R19). On false, a majority must confirm the read again.
    */
   isValid(): boolean;
 }
@@ -16,16 +16,15 @@ export interface ReadPermit {
 /** The permit for reads that need no lease: those confirmed by a majority, and those that may be stale. */
 export const LASTING_PERMIT: ReadPermit = { isValid: () => true };
 
-/** The interval at which pending reads are checked for expired deadlines. */
 const EXPIRY_INTERVAL_MS = 50;
 
-/** A pending read. Exactly one of `granted` and `refused` is eventually called, once. */
+/** A pending read. It ends with exactly one call to either `granted` or `refused`. */
 export interface ReadRequest {
   /** The client's deadline, in monotonic milliseconds. */
   readonly expiresAtMs?: number;
   /** The key or revision being read, if known. The read then waits only for entries that could affect it (R28). */
   readonly subject?: ReadSubject | null;
-  /** Called when the store reflects all writes acknowledged before the read arrived, or all that affect `subject`. */
+  /** Called once the store reflects every relevant write that was acknowledged before the read arrived. */
   granted(permit: ReadPermit): void;
   /** `isLate` is true if the deadline has passed. */
   refused(isLate?: boolean): void;
@@ -46,7 +45,6 @@ interface AskedReads {
 const NO_READS: TurnOfReads = { readId: null, byMajorityId: null };
 
 export interface PendingReadsOptions {
-  /** See `Raft.leaseHolds`. */
   readonly leaseHolds: (grant: ReadGrant) => boolean;
   /** Without this, every read waits until its index has been applied. */
   readonly unapplied?: UnappliedEntries;
@@ -100,12 +98,11 @@ export class PendingReads {
     return size;
   }
 
-  /** Counts the reads granted by the leader lease, and those whose lease expired before the reply. */
+  /** The number of reads granted by the leader lease, and the number whose lease expired before the reply. */
   get leases(): { readonly granted: number; readonly ended: number } {
     return { granted: this.#byLease, ended: this.#leaseEnded };
   }
 
-  /** See `AppliedSurvey.firstReadIndex`. */
   get firstReadIndex(): LogIndex | null {
     return this.#survey?.firstReadIndex ?? null;
   }
@@ -156,8 +153,8 @@ export class PendingReads {
   }
 
   /**
-   * Lets reads bypass an entry that is slow to apply (R28, R29), and fails reads whose deadline has passed. They could
-   * otherwise wait forever, if no majority responds or the disk has no room for the missing entries (W12).
+   * Lets reads bypass an entry that is slow to apply (R28, R29), and fails reads whose deadline has passed. Without the
+   * deadline, a read would wait forever if no majority responds or the disk has no room for new entries (W12).
    */
   tick(nowMs: number): void {
     this.#survey?.tick();
@@ -172,7 +169,6 @@ export class PendingReads {
     const late: ReadRequest[] = [];
     for (const { readId, reads } of this.#asked.values()) {
       takeLate(reads, nowMs, late);
-      // The core may never answer this read id, so it is removed here.
       if (reads.length === 0) this.#asked.delete(readId);
     }
     for (const { reads } of this.#waiting) takeLate(reads, nowMs, late);
@@ -180,7 +176,6 @@ export class PendingReads {
     for (const read of late) read.refused(true);
   }
 
-  /** Fails all reads, when the node stops or its store is damaged. */
   abandon(): void {
     const all = [
       this.#arriving,
@@ -202,7 +197,7 @@ export class PendingReads {
     return this.#lastReadId;
   }
 
-  /** Grants the reads that the unapplied entries cannot affect, and leaves the others in `granted`. */
+  /** Grants the reads that the unapplied entries cannot affect. The other reads stay in `granted.reads`. */
   #letPass(granted: GrantedReads): void {
     const mayPass = this.#unapplied?.passing(granted.grant.index) ?? null;
     if (mayPass === null) return;

@@ -4,7 +4,7 @@ import type { Replica } from "./replica/replica.js";
 /** A client that has read within this time is likely to read again. */
 const READERS_MS = 1_000;
 
-/** Tracks whether clients read or watch this replica. While they do, committed entries are applied without delay. */
+/** Tracks whether clients read or watch this replica. If so, committed entries are applied without delay. */
 export class Readers {
   #readAtMs = -Infinity;
 

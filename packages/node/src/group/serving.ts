@@ -13,7 +13,6 @@ export interface Serving extends OpenedGroup {
   readonly store: Store | null;
 }
 
-/** The part of `Serving` that requests need. */
 export interface ServingGroup {
   readonly group: Group;
   readonly store: Store | null;

@@ -1,6 +1,5 @@
 import { readFrames } from "raft-ts";
 
-/** The part of `DiskSpace` that a group needs. */
 export interface SpaceForEntries {
   readonly takesEntries: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */
@@ -11,9 +10,9 @@ export interface SpaceForEntries {
 
 /**
  * Whether a server with a full disk must drop this append, so that it never acknowledges entries it cannot store (W12).
- * No-op and configuration entries are accepted, because they are small and reads and elections depend on them. An empty
- * append is dropped, since a reply would make the leader resend its whole window. Once there is space again, the append
- * that follows the next heartbeat resumes replication (R12).
+ * No-op and configuration entries are accepted, because they are small, and because reads and elections need them. An
+ * empty append is dropped, since a reply would make the leader resend its whole window. Once there is space again, the
+ * append that follows the next heartbeat resumes replication (R12).
  * @throws {FrameError} if the entries are malformed.
  */
 export function needsRoom(entries: Buffer): boolean {

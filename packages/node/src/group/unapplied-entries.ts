@@ -38,23 +38,22 @@ export interface UnappliedEntriesOptions {
   readonly store: () => Pick<Store, "applied" | "revision" | "get"> | null;
   /** This must be `Applies.commitIndex`. The core's commit index may refer to entries that are not in the log yet. */
   readonly commitIndex: () => LogIndex;
-  /** See `LogWriter.cached`. */
   readonly cached: (from: LogIndex, to: LogIndex, maxBytes: number) => readonly Frame[] | null;
 }
 
 /**
  * Determines which reads need not wait for committed entries that the store has not applied yet (R28).
  *
- * Another node may already have applied those entries and answered clients. A read may therefore bypass them only if
- * they cannot change its result: a get of a key that they do not touch, or a read at an existing revision. A range or
- * transaction at the latest revision never qualifies, because it returns that revision and the caller may read other
- * keys at it. Such reads need an `AppliedSurvey`.
+ * Another node may already have applied those entries and answered clients. A read may therefore bypass the entries
+ * only if they cannot change its result. That is true for a get of a key that they do not touch, and for a read at an
+ * existing revision. A range or transaction at the latest revision needs an `AppliedSurvey` instead, because its reply
+ * includes the revision number, at which the client may then read other keys.
  */
 export class UnappliedEntries {
   readonly #options: UnappliedEntriesOptions;
   /** The store's applied index at the last tick, or -1 before the first. */
   #appliedIndex = -1;
-  /** The possible effects of the entries after that index. */
+  /** The possible effects of the entries after `#appliedIndex`. */
   #changes = new PossibleChanges(0);
 
   constructor(options: UnappliedEntriesOptions) {
@@ -70,7 +69,7 @@ export class UnappliedEntries {
     return false;
   }
 
-  /** Returns a predicate, valid for this turn, for whether a read at `index` may proceed. Null means that none may. */
+  /** Returns a test for which reads at `index` may proceed in this event-loop turn, or null if no read may. */
   passing(index: LogIndex): ((subject: ReadSubject | null) => boolean) | null {
     if (this.#appliedIndex < 0) return null;
     const store = this.#options.store();
@@ -104,7 +103,7 @@ export class UnappliedEntries {
   }
 }
 
-/** Returns the key's lease, or null if the key cannot be read. The read then waits and reports the error itself. */
+/** Returns the key's lease, or null if the key cannot be read. On null, the client's read waits and fails later. */
 function leaseOf(store: Pick<Store, "get">, key: Uint8Array): number | null {
   try {
     return store.get(key)?.lease ?? 0;
@@ -152,7 +151,7 @@ class PossibleChanges {
     return this.#expires || this.#revoked.size > 0;
   }
 
-  /** Whether the entries may end this lease. A key's lease only changes through an entry that `has` detects. */
+  /** Whether the entries may end this lease. An entry that moves a key to another lease is detected by `has`. */
   endsLease(lease: number | null): boolean {
     return lease === null || this.#revoked.has(lease) || (lease !== 0 && this.#expires);
   }

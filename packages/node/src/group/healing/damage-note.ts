@@ -9,7 +9,7 @@ function pathIn(directory: string): string {
 
 /**
  * Records the damage, so that the store does not serve after a restart (S12). The note names the store's generation (0
- * if unknown), so installing a snapshot invalidates it atomically. Returns false if the disk is full.
+ * if unknown). Installing a snapshot changes the generation, which voids the note. Returns false if the disk is full.
  */
 export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): boolean {
   const { expected, file, found } = damage;

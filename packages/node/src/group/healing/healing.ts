@@ -13,9 +13,7 @@ import type { LogProposal } from "../writes/log-proposal.js";
 import { removeDamageNote, saveDamageNote } from "./damage-note.js";
 import { Sources } from "./sources.js";
 
-/** The interval between warnings that the store has not healed yet. */
 const REMIND_MS = 30_000;
-/** The retry interval for writing the damage note when the disk is full. */
 const NOTE_AGAIN_MS = 250;
 
 export interface HealingOptions {
@@ -30,7 +28,7 @@ export interface HealingOptions {
   readonly logger: Logger;
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly isStopped: () => boolean;
-  /** Called when healing starts. Nothing is applied or read until it ends, so requests and watches must be failed. */
+  /** Called when healing starts. The callee must fail requests and watches, since the store is unavailable. */
   readonly onBegun: () => void;
   /** Called when a snapshot up to `index` has been installed and can be read. */
   readonly onInstalled: (index: LogIndex) => void;
@@ -40,13 +38,13 @@ export interface HealingOptions {
 /**
  * Replaces a damaged store with a snapshot from another member, while the Raft core keeps voting and acknowledging
  * entries (R26, S12). The snapshot is downloaded next to the damaged store, and is renamed into place once the local
- * log has reached its index. If the leader sends a snapshot because this server is behind, that one is used instead.
+ * log has reached the snapshot's index. If the leader sends a snapshot anyway, the leader's snapshot is used instead.
  */
 export class Healing {
   readonly #options: HealingOptions;
   readonly #sources: Sources;
   #damage: StoreCorruptError | null = null;
-  /** The damage of the last store replaced. Reads that were still running may report it again. */
+  /** The damage that the last healing repaired. Reads still running on the old store may report it again. */
   #healedDamage: StoreCorruptError | null = null;
   /** Resolves when the batch that was being applied has finished. */
   #suspended = Promise.resolve();
@@ -163,8 +161,8 @@ export class Healing {
   }
 
   /**
-   * Writes the damage note. A full disk is not fatal, because the cluster may need this vote (R26). After a restart
-   * without the note the damage is simply found again, since every read is verified (S11).
+   * Writes the damage note. A full disk is not fatal, because the cluster may need this server's vote (R26). If the
+   * node restarts without the note, it finds the damage again, since every read is verified (S11).
    */
   #note(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
@@ -186,7 +184,7 @@ export class Healing {
 
   #ask(nowMs: number): void {
     const { snapshots } = this.#options;
-    // The source must not time out while its chunks are waiting for this node's disk.
+    // Do not give up on the source while its chunks are only waiting for this node's disk.
     if (snapshots.isTakingIn) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);

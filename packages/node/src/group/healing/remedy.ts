@@ -23,7 +23,7 @@ function membersOf(options: GivenNodeOptions): readonly Pick<MemberRecord, "name
   try {
     return openRecordOf(options.dataDir).members;
   } catch {
-    // node.json itself may be damaged. The options are a fallback, but a joining node's list may be incomplete.
+    // node.json itself may be damaged, so fall back on the options. They may not list all members of a joining node.
     const given = (options.initialCluster ?? []).map((member) => ({
       ...member,
       peer: formatHostPort(member),

@@ -8,7 +8,7 @@ import { OpeningLines } from "../../log-lines/opening-lines.js";
 
 /** The time limit for verifying LevelDB's tables at startup after a crash. */
 const VERIFY_MS = 1_000;
-/** A second crash within this time may be due to an unverified table, so the next start verifies all of them. */
+/** If a run that skipped some tables crashes within this time, the next start verifies all tables. */
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =
@@ -17,9 +17,9 @@ const CAUSE =
 class OutOfTime extends Error {}
 
 /**
- * Maintains the file `running` next to a store, which is left behind if the process crashes. LevelDB memory-maps its
- * tables, so an unreadable page raises SIGBUS (mmap(2)), and some damage makes it abort. JavaScript can catch neither,
- * so the next start verifies the tables. The file is not synced, because a power loss needs no such check.
+ * Maintains a marker file, `running`, that a crash leaves behind. If the next start finds the file, it verifies
+ * LevelDB's tables, because a damaged table may have caused the crash: an unreadable page of a memory-mapped table
+ * raises SIGBUS, and some damage makes LevelDB abort. The file is not synced, since a power loss needs no such check.
  */
 export class RunMark {
   readonly #directory: string;
@@ -32,7 +32,7 @@ export class RunMark {
   }
 
   /**
-   * Creates the file before the store is opened. After a crash it first verifies LevelDB's tables with plain reads.
+   * Creates the marker file before the store is opened. After a crash, the tables are verified first, with plain reads.
    * @throws {StoreCorruptError} if a table is damaged or unreadable.
    */
   async begin(logger: Logger): Promise<void> {
@@ -43,7 +43,7 @@ export class RunMark {
     this.#timer.unref();
   }
 
-  /** Creates the file without verifying, when the store is known to be damaged and will be replaced. */
+  /** Creates the marker file without verifying the tables, for a damaged store that will be replaced. */
   beginUnopened(): void {
     this.#write("");
   }

@@ -25,7 +25,7 @@ export class Sources {
     this.#options = options;
   }
 
-  /** Returns the member to ask now, or null while the previous one has not timed out. */
+  /** Returns the member to ask now, or null while the previous request has not timed out. */
   next(nowMs: number): ServerId | null {
     if (nowMs - this.#askedMs < PAUSE_MS) return null;
     if (this.#current !== null && nowMs < this.#givenUpAtMs) return null;
@@ -50,7 +50,6 @@ export class Sources {
     if (from === this.#current) this.#current = null;
   }
 
-  /** Starts over with the leader. */
   reset(): void {
     this.#tried.clear();
     this.#current = null;

@@ -1,9 +1,9 @@
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
-/** A learner keeps up if, in this many consecutive checks, it had all entries that existed at the previous check. */
+/** A learner keeps up once `LastCheck.kept` reaches this number. */
 const CHECKS = 5;
-/** A learner that stays slightly behind for this many checks also qualifies. Its link or its disk is just slow. */
+/** A learner that stays slightly behind for this many checks also counts as keeping up, over a slow link or disk. */
 const CHECKS_NEAR = 50;
 
 interface LastCheck {

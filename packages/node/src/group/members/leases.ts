@@ -18,7 +18,7 @@ export interface KnownFormats {
   readonly ofAll: number | null;
 }
 
-/** Returns why leases cannot be enabled yet, or null. A member on an older version would break its promise (R8). */
+/** Returns why leases cannot be enabled yet, or null. An older member could vote during the leader's lease (R8). */
 export function leasesRefusal({ inForce, ofAll }: KnownFormats): RequestRefusal | null {
   if (inForce !== null && inForce >= LEASES_FORMAT) return null;
   if (ofAll !== null && ofAll < LEASES_FORMAT) {

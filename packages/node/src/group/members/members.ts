@@ -41,7 +41,7 @@ export interface MembersOptions {
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly leader: () => LeaderHint | null;
   readonly places: KnownMembers;
-  /** Returns the current log format on a leader that is certain of it, otherwise null. */
+  /** Returns the current log format, or null unless this server leads and no format change is in flight. */
   readonly logFormat: () => number | null;
   /** Returns the newest log format that every member supports, or null if some member is unreachable. */
   readonly formatOfAll: () => number | null;
@@ -108,7 +108,7 @@ export class Members {
     return membersOf(this.#view(), raft.status().leader);
   }
 
-  /** Lists the members once the leader's configuration is committed, since until then it may be truncated (R21). */
+  /** Lists the members once the leader's configuration is committed. An uncommitted one may be truncated (R21). */
   listCommitted(requester: MembersRequester): void {
     this.#listers.push(requester);
     this.#answerListers();
@@ -126,7 +126,6 @@ export class Members {
     return true;
   }
 
-  /** Called when a configuration entry has been appended to the log. */
   appended(index: LogIndex, term: Term): void {
     const request = this.#active;
     if (request?.doing === "change") request.entry ??= { index, term };
@@ -154,7 +153,6 @@ export class Members {
     this.#next();
   }
 
-  /** Fails all requests when the server stops. */
   abandon(): void {
     const queue = this.#queue;
     const request = this.#active;
@@ -165,7 +163,6 @@ export class Members {
     request?.requester?.refused(request.entry === null ? STOPPING : OUTCOME_UNKNOWN);
   }
 
-  /** Whether the current configuration is committed. */
   get #isCommitted(): boolean {
     const { raft } = this.#options;
     return raft.configurationIndex <= raft.commitIndex;
@@ -198,7 +195,7 @@ export class Members {
     while (this.#active === null) {
       const [request] = this.#queue;
       if (request === undefined) return;
-      // A retried change would look complete in an uncommitted configuration, which may still be truncated (C8).
+      // Wait for the commit. Otherwise a retried change would be reported as done, yet could still be truncated (C8).
       if (request.operation.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
       this.#queue.shift();
       this.#begin(request);
@@ -287,7 +284,7 @@ export class Members {
     const request = this.#active;
     if (request === null) return;
     if (request.doing === "transfer") {
-      // The reply names the new leader, so it waits until one is known.
+      // The reply names the new leader, so wait until the new leader is known.
       if (raft.isLeader || leader() === null) return;
       this.#active = null;
       if (request.operation.kind === "transfer") this.#done(request);
@@ -296,8 +293,7 @@ export class Members {
       const committedTerm = raft.termAt(request.entry.index);
       this.#active = null;
       if (committedTerm === request.entry.term) this.#done(request);
-      // Another leader's entry proves that the change failed. If a snapshot covers the index, the outcome is unknown
-      // (C1).
+      // A different term proves that the change failed. If the entry was compacted, the outcome is unknown (C1).
       else request.requester?.refused(committedTerm === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#active = null;
@@ -368,18 +364,18 @@ export class Members {
     const request = this.#active;
     if (request === null || !isLate(request)) return;
     this.#active = null;
-    // The outcome of a change is unknown even without `entry`, which is only set in the turn after the append.
+    // Even if `entry` is null, the change may have been appended, because `entry` is set one turn later.
     request.requester?.refused(
       request.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );
   }
 
-  /** Queues the next automatic binding or promotion. One that is not possible yet is retried at a later check. */
+  /** Queues the next automatic binding or promotion. A change that is not possible yet is tried at a later check. */
   #queueAutomaticChange(): void {
     const view = this.#view();
     this.#learners.check(view);
     for (const { id, name, willVote } of view.directory.members) {
-      // This is checked every time, because an earlier binding may have been truncated (R21).
+      // A member can lose its id again if its binding is truncated (R21), so every check looks for unbound members.
       const answered = id === null ? this.#options.places.answered(name) : null;
       const binding: Operation | null = answered === null ? null : { kind: "bind", name, ...answered };
       const isReady = id !== null && willVote && this.#learners.keepsUp(id);

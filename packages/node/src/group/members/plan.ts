@@ -132,7 +132,7 @@ function remove({ force, name, serverId }: Remove, entry: MemberEntry | null, vi
   });
 }
 
-/** Returns the change by which a leader removes itself. It keeps leading until the change is committed (§4.2.2). */
+/** Returns the change by which a leader removes itself. The leader stays until the change is committed (§4.2.2). */
 export function removalOf(id: ServerId, { directory }: MembersView): MembershipChange {
   const members = directory.members.filter((member) => member.id !== id);
   const removed = [...directory.removed, id].slice(-REMOVED_MAX);

@@ -26,7 +26,7 @@ export interface KnownMembers {
   answered(name: string): Answered | null;
   /** Returns the address that a server advertises, or null if there is no sign that it has moved. */
   runsAt(id: string): string | null;
-  /** Returns the newest log format that a server supported in its last handshake. It need not be a member yet. */
+  /** Returns the newest log format that a server announced in its last handshake, even if it is not a member yet. */
   logFormatOf(id: string): number | null;
 }
 
@@ -45,7 +45,6 @@ export interface MembersView {
   /** Whether the server is known to support the current log format. */
   understands(id: ServerId): boolean;
   lagOf(id: ServerId): number;
-  /** See `KnownMembers.runsAt`. */
   runsAt(id: ServerId): string | null;
 }
 
@@ -71,7 +70,7 @@ export function viewOf(
   };
 }
 
-/** Returns the configuration's directory, updated with the client addresses that members have advertised since. */
+/** Returns the configuration's directory, with the latest client address that each member has advertised. */
 function directoryOf({ directory }: Configuration, places: KnownMembers): MemberDirectory {
   const { members, removed } = directory ?? { members: places.entries(), removed: [] };
   return {

@@ -3,23 +3,21 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 
-/** How long a notice is delayed when appends are sent at least this often. */
+/** The delay of a notice under load, which means that appends are less than this time apart. */
 const BUSY_DELAY_MS = 10;
-/** How long a notice is delayed when appends are less frequent. */
+/** The delay of a notice at other times. */
 const IDLE_DELAY_MS = 1;
 
 /**
  * Delays commit notices, because the next append usually carries the same commit index. Under load this saves each
- * follower one frame and one event-loop turn per batch, and lets it apply two small batches together.
- *
- * Only readers on followers are affected. A linearizable read flushes the notice immediately, while watches and
- * serializable reads see a write slightly later.
+ * follower one frame and one event-loop turn per batch. The cost is that watches and serializable reads on a follower
+ * see a write slightly later. A linearizable read flushes the notice at once.
  */
 export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
   readonly #held = new Map<ServerId, CommitNotice>();
   #isTimerSet = false;
-  /** The time of the last append with entries, and the interval between it and the previous one. */
+  /** When the last append with entries was sent, and how long after the previous such append. */
   #sentAtMs = 0;
   #intervalMs = Infinity;
 
@@ -59,7 +57,7 @@ export class CommitNotices {
   #sent(message: Message): void {
     if (message.kind !== "appendRequest" || message.entries.from === message.entries.to) return;
     const nowMs = performance.now();
-    // The same entries are sent to every follower, and those appends count as one.
+    // Appends this close together are copies of one batch for different followers, so they count once.
     if (nowMs - this.#sentAtMs < IDLE_DELAY_MS / 2) return;
     this.#intervalMs = nowMs - this.#sentAtMs;
     this.#sentAtMs = nowMs;

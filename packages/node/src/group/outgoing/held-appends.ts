@@ -9,7 +9,7 @@ const NOTHING: readonly WirePeerMessage[] = [];
 
 interface Held {
   readonly sinceMs: number;
-  /** The last index of the first batch held. Once it is committed, no commit depends on that batch. */
+  /** The last index of the oldest held batch. While this index is uncommitted, the commit may need this follower. */
   readonly firstIndex: LogIndex;
   readonly wire: WirePeerMessage[];
   bytes: number;
@@ -41,7 +41,7 @@ export class HeldAppends {
     return this.#held.has(peer);
   }
 
-  /** Holds appends that end at `lastIndex`. Returns false if the caller must send them, after any held ones. */
+  /** Holds appends that end at `lastIndex`. If it returns false, the caller must send the held appends, then these. */
   hold(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
     if (this.#options.maxMs === 0) return false;
     let held = this.#held.get(peer);

@@ -31,7 +31,6 @@ interface Batch {
   readonly lane: Lane;
   wire: WirePeerMessage[];
   bytes: number;
-  /** The index of the last entry in the batch. */
   lastIndex: LogIndex;
   /** Whether every message in the batch may be delayed. */
   mayWait: boolean;
@@ -43,7 +42,7 @@ export class Outgoing {
   readonly #quick: QuickFollowers;
   readonly #held: HeldAppends;
   readonly #notices = new CommitNotices((notices) => this.#send(notices));
-  /** Each peer's appends that need a disk read. They are read one at a time, so as not to block other work (C5). */
+  /** Each peer's queue of appends that need a disk read. One read runs at a time, to leave room for other work (C5). */
   readonly #fromDisk = new Map<ServerId, { waiting: number; last: Promise<void> }>();
   /** The total number of appends in `#fromDisk`. */
   #waiting = 0;
@@ -77,7 +76,7 @@ export class Outgoing {
     this.#send(this.#notices.sift(leaving));
   }
 
-  /** An empty append would overtake queued ones. It is dropped here, before it can replace a held commit notice. */
+  /** An empty append must not overtake queued appends. Dropping it early keeps it from replacing a commit notice. */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
     return this.#waitingFor(message.to) > 0;
@@ -103,7 +102,7 @@ export class Outgoing {
         batches.set(key, batch);
       }
       const bytes = ready.kind === "appendRequest" ? ready.entries.length : 0;
-      // The frame is sent before it grows too large, so it holds several small messages or one large one.
+      // Send the batch before it grows too large. A frame holds several small messages or one large message.
       if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
         this.#emit(peer, lane, batch.wire);
         batch.wire = [];
@@ -120,7 +119,7 @@ export class Outgoing {
 
   #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
     if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
-    // A control message other than a heartbeat may depend on the held entries, so they are sent first.
+    // A control message other than a heartbeat may depend on the held entries, so send those entries first.
     if (lane === "control" && !mayWait) this.#release(peer);
     this.#emit(peer, lane, wire);
   }
@@ -137,9 +136,8 @@ export class Outgoing {
   }
 
   /**
-   * Returns the append with its entry bodies, or null if they must be read from disk. In that case this append and all
-   * later ones to the same peer are queued, because the follower would reject an append that arrived out of order (R12,
-   * R13).
+   * Returns the append with its entry bodies, or null if it was queued for a disk read. Later appends to the same peer
+   * queue behind it, because the follower would reject an append that arrived out of order (R12, R13).
    */
   #withBodies(message: AppendRequest): PeerMessage | null {
     const { from, to } = message.entries;
@@ -159,7 +157,6 @@ export class Outgoing {
     queue.waiting += 1;
     this.#waiting += 1;
     queue.last = queue.last
-      // An append from an earlier term is obsolete.
       .then(() => (message.term === this.#term ? this.#sendFromDisk(message) : undefined))
       .catch((error: unknown) => {
         if (!isOutdated(error)) this.#options.onFailed(error);

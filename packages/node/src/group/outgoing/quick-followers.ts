@@ -4,7 +4,7 @@ import { performance } from "@raftkv/protocol/timers";
 const NOBODY: ReadonlySet<ServerId> = new Set();
 /** If appends are further apart than this, delaying one would not merge it with the next. */
 const APPEND_GAP_MS_MAX = 10;
-/** A follower that served a linearizable read within this time gets entries at once, since it may read again. */
+/** A follower that served a linearizable read within this time is never spare, since it may read again. */
 const READERS_MS = 1_000;
 
 export interface QuickFollowersOptions {
@@ -13,12 +13,11 @@ export interface QuickFollowersOptions {
 }
 
 /**
- * Tracks the fastest followers, just enough of them to form a majority with the leader. The other followers are spare,
- * and delaying their appends does not delay a commit. A quick follower that falls behind is replaced by one that is
- * ahead of it.
+ * Picks the "quick" followers: the fastest ones, just enough to form a majority with the leader. The other followers
+ * are "spare", because delaying their appends does not delay a commit. If a spare follower overtakes a quick one, the
+ * two swap roles. Nobody is spare during joint consensus (§4.3).
  *
- * A witness is never chosen, because it might then have to relay entries that no other data member has (R24). No
- * follower is spare during joint consensus (§4.3), and a follower that serves linearizable reads never is.
+ * A witness is never quick, because it might then have to relay entries that no other data member has (R24).
  */
 export class QuickFollowers {
   readonly #options: QuickFollowersOptions;
@@ -37,7 +36,6 @@ export class QuickFollowers {
     this.#nowMs = nowMs;
   }
 
-  /** Records that `follower` acknowledged the log up to `matchIndex` in `term`. */
   acked(follower: ServerId, matchIndex: LogIndex, term: Term): void {
     this.#syncConfiguration();
     if (term !== this.#term) {
@@ -63,7 +61,7 @@ export class QuickFollowers {
     this.#readAtMs.set(follower, this.#nowMs());
   }
 
-  /** Returns the followers whose appends may be delayed because every quick follower is being sent the same entries. */
+  /** Returns the spare followers that are being sent the same entries as all the quick followers. */
   spareAmong(messages: readonly Message[]): ReadonlySet<ServerId> {
     this.#syncConfiguration();
     if (this.#quick.length < this.#needed) return NOBODY;
@@ -97,7 +95,7 @@ export class QuickFollowers {
     const majority = Math.floor(voters.length / 2) + 1;
     const followers = voters.filter((voter) => voter !== self && !witnesses.includes(voter));
     this.#needed = voters.includes(self) ? majority - 1 : majority;
-    // No follower is spare in a joint configuration, when all are needed, or when the leader alone is a majority.
+    // No follower is spare in joint consensus, or when a majority needs all of the followers or none of them.
     if (outgoing.length > 0 || followers.length <= this.#needed || this.#needed === 0)
       this.#needed = Infinity;
     this.#candidates = followers;

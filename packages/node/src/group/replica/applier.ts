@@ -6,8 +6,8 @@ import { clearTimeout, nextTurn, performance, setTimeout, type Timer } from "@ra
 /** The most bytes in one batch, about 20 ms of work for small entries (C5). A larger entry is applied alone. */
 const APPLY_BYTES_MAX = 512 * 1024;
 /**
- * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small batches
- * cost about 50% more per entry, because the CPU caches are cold for each.
+ * When no client is waiting, entries are collected until there are this many or `LAZY_BATCH_MS` has passed. Small
+ * batches cost about 50% more per entry, because each batch starts with cold CPU caches.
  */
 const LAZY_BATCH_ENTRIES = 128;
 const LAZY_BATCH_MS = 25;
@@ -32,12 +32,11 @@ export interface ApplierOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Consumes committed entries. */
 export interface Applies {
   readonly appliedIndex: LogIndex;
   /**
-   * The index up to which the log's entries are committed. The core's commit index can be one turn ahead of this, and
-   * until that turn the log may still hold entries that the core has replaced.
+   * The log's entries are committed up to this index. The core's commit index can be one turn ahead, and so can refer
+   * to positions where the log still holds old entries that the core has replaced.
    */
   readonly commitIndex: LogIndex;
   /** Adds newly committed entries. The range must follow the previous one, or the index given to `resume`. */
@@ -46,12 +45,11 @@ export interface Applies {
   hurry(): void;
   /**
    * Pauses applying so that a snapshot can be installed (R23), and resolves when the current batch has finished. Call
-   * this before the snapshot's base is written to the log, which removes the entries below it.
+   * this before writing the snapshot's base to the log, because that write removes the earlier entries.
    */
   suspend(): Promise<void>;
   /** Continues after a snapshot that covers the log up to `index`. */
   resume(index: LogIndex): void;
-  /** Finishes the current batch and starts no more. */
   stop(): Promise<void>;
 }
 
@@ -137,7 +135,7 @@ export class Applier implements Applies {
         const committed = this.#commitIndex;
         await this.#applyNext();
         if (this.#appliedIndex >= this.#commitIndex || this.#held) return;
-        // Yield to the event loop only if there is a backlog, not for entries committed during the batch.
+        // Yield to the event loop only if the batch left a backlog. Entries committed meanwhile are applied at once.
         if (this.#appliedIndex < committed) await nextTurn();
       }
     } finally {
@@ -158,7 +156,7 @@ export class Applier implements Applies {
       this.#options.onTook(performance.now() - startMs);
       this.#applied(frames.slice(at, at + results.length), results);
       at += results.length;
-      // The replies are sent before more results are produced.
+      // Let the replies go out before producing more results.
       if (at < frames.length) await nextTurn();
     }
   }

@@ -3,12 +3,12 @@ import type { KeysPart } from "@raftkv/store";
 
 /**
  * The size of one hash check, about a minute of reading by default. History cannot be garbage-collected during a check,
- * so a large store is compared in parts, each at its own log index. The limits may change between versions, since only
- * members of the same version are compared.
+ * so a large store is compared in parts, each at its own log index. A new version may change these limits, since only
+ * members of the same version compare hashes.
  */
 export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
 
-/** The start of the first part. That part also covers the replica's state other than keys. */
+/** The start of the first part. The first part also covers all of the replica's state other than keys. */
 export const FIRST_KEY = new Uint8Array(0);
 
 const SHOWN_BYTES = 64;

@@ -14,9 +14,8 @@ export interface CheckpointerOptions {
   readonly onTook: (tookMs: number) => void;
   /** Makes the applied state durable in the store, and returns the checkpoint's index (S2). */
   readonly checkpoint: () => Promise<LogIndex>;
-  /** Called after each checkpoint, to delete the log entries that it covers (S4). */
+  /** Called after each checkpoint, to delete the log entries that the checkpoint covers (S4). */
   readonly afterwards: (checkpoint: LogIndex) => Promise<void>;
-  /** Whether the disk has space to spare. See `SpaceForEntries`. */
   readonly hasSpare: () => boolean;
   readonly onFailed: (error: unknown) => void;
 }
@@ -57,14 +56,14 @@ export class Checkpointer {
     if (isDue) void this.#start();
   }
 
-  /** When space is low, a checkpoint is taken even without new entries, in case the log can now shrink (W12). */
+  /** If space is low, a checkpoint is taken even without new entries, because it may let the log shrink (W12). */
   tick(nowMs: number): void {
     const { hasSpare, policy } = this.#options;
     if (nowMs - this.#lastMs < this.#part * policy.checkpointIntervalMs) return;
     if (this.#entries > 0 || !hasSpare()) void this.#start();
   }
 
-  /** Takes a checkpoint, after any that is running. Resolves with its index, or with null after a fatal failure. */
+  /** Takes a checkpoint once any running one has finished. Resolves with its index, or null after a fatal failure. */
   now(): Promise<LogIndex | null> {
     if (this.#running === null) return this.#start();
     this.#asked ??= this.#running.then(() => {
@@ -74,7 +73,6 @@ export class Checkpointer {
     return this.#asked;
   }
 
-  /** Waits for the checkpoint in progress, if any. */
   async idle(): Promise<void> {
     await this.#running;
   }

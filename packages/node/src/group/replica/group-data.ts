@@ -28,7 +28,6 @@ export class GroupData {
     this.hashChecks.tick(nowMs);
   }
 
-  /** Stops the hash checks and discards a partly received snapshot. */
   async stop(): Promise<void> {
     this.hashChecks.stop();
     await this.snapshots.stop();

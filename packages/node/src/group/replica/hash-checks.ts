@@ -13,10 +13,10 @@ import { Reports, dataMembers, dataVoters } from "./hash-reports.js";
 
 /** The interval for requesting missing hashes. A member may still be hashing, or its message may have been lost. */
 const ASK_AGAIN_MS = 2_000;
-/** A diverged replica sends its hash this many times, at this interval, before it goes silent. */
+/** A diverged replica sends its hash this many times, `FAREWELL_MS` apart, before it goes silent. */
 const FAREWELLS = 6;
 const FAREWELL_MS = 500;
-/** Shorter pauses are accumulated, because timers have millisecond resolution. */
+/** Pauses shorter than this are added up and taken later, because timers have millisecond resolution. */
 const PAUSE_MS_MIN = 2;
 
 export interface HashChecksOptions {
@@ -36,9 +36,8 @@ export interface HashChecksOptions {
   readonly percent: number;
   readonly send: (peer: ServerId, frame: PackedFrame) => void;
   readonly logger: Logger;
-  /** Called when this replica differs from the majority. It must stop serving and voting. */
+  /** Called when this replica differs from the majority. The node must then stop serving and voting. */
   readonly onDiffers: (error: ReplicaDiffersError) => void;
-  /** Called when the store cannot be read. */
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -46,21 +45,20 @@ export interface HashChecksOptions {
 export interface HashChecksState {
   /** The last index at which this replica matched a majority, or 0. */
   readonly comparedIndex: number;
-  /** The number of checks in which it matched. */
+  /** The number of checks in which this replica matched a majority. */
   readonly compared: number;
   /** The names of the members that differ from the majority. */
   readonly differing: readonly string[];
   readonly alarm: string | null;
 }
 
-/** This replica's part in one check. */
+/** This replica's own result for one check. */
 interface OwnCheck {
   readonly index: LogIndex;
   /** Null while the hash is being computed. */
   hash: string | null;
   /** The first key of the next part, or null if this is the last part or hashing has not finished. */
   next: Uint8Array | null;
-  /** The key range as text. See `whereOf`. */
   where: string;
   /** Whether all members have reported the same hash. */
   isAgreed: boolean;
@@ -71,13 +69,12 @@ interface OwnCheck {
  * as of that entry and sends the hash to the others. A replica that differs from the majority of the data voters stops
  * permanently.
  *
- * Each entry covers one part of the key space, so little history has to be retained for it, and a round of entries
- * covers all keys. With an older log format, one entry covers everything.
+ * Each entry covers one part of the key space, so that a check is short and holds back little history. A round of
+ * entries covers all keys. With an older log format, a single entry covers all keys.
  */
 export class HashChecks {
   readonly #options: HashChecksOptions;
   readonly #reports = new Reports();
-  /** The members that were found to differ from the majority. */
   readonly #differing = new Set<ServerId>();
   /** The latest check, or null if there has been none or it was abandoned. */
   #own: OwnCheck | null = null;
@@ -105,7 +102,7 @@ export class HashChecks {
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // Removed and known-bad members are ignored here, since there may be no later check to clear the alarm.
+    // Ignore members that were removed or already found to differ, since no later check may come to clear the tie.
     const left = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
@@ -120,9 +117,9 @@ export class HashChecks {
   }
 
   /**
-   * Returns the first key of the check that the leader should propose now, or null. The next part starts as soon as all
-   * members agree on the last one, so a slow member is not overtaken and a diverged one has time to find out. While a
-   * member is down, each part waits for the full interval.
+   * Returns the first key of the check that the leader should propose now, or null. The next part starts once all
+   * members agree on the previous part. Waiting for all gives a slow member time to finish, and a diverged member time
+   * to notice. If a member is down, the next part starts after the full interval instead.
    */
   due(nowMs: number): Uint8Array | null {
     const { intervalMs } = this.#options;
@@ -196,7 +193,7 @@ export class HashChecks {
 
   async #read(point: HashPoint, own: OwnCheck): Promise<void> {
     const start = point.start ?? FIRST_KEY;
-    // The state other than keys is hashed once per round. It is captured now, so later entries do not affect it.
+    // The state other than keys is hashed once per round. Capture it now, before later entries change it.
     const state = start.length === 0 ? hashedState(point) : Promise.resolve("");
     const part = point.start === null ? EVERY_KEY : { ...this.#options.partLimits, start };
     // Wait until the batch that contains the check entry has been applied.
@@ -212,7 +209,7 @@ export class HashChecks {
     own.hash = hashWhole(point, hash, stateHash);
     own.next = next;
     own.where = whereOf(start, next);
-    // The interval starts when hashing ends, since garbage collection is held back while a check runs.
+    // Restart the interval now, so that garbage collection, which a check holds back, gets time to run.
     this.#lastMs = performance.now();
     this.#reports.add(own.index, this.#options.self, own.hash);
     this.#askedMs = performance.now();

@@ -3,7 +3,6 @@ import type { Configuration, LogIndex, ServerId } from "raft-ts";
 /** The number of checks whose reports are kept, since slow members report late. */
 const KEPT = 4;
 
-/** The conclusion from the hashes reported for one check. */
 export type HashVerdict =
   /** More reports are needed. */
   | { readonly kind: "open" }
@@ -21,11 +20,10 @@ export function dataVoters({ outgoing, voters, witnesses }: Configuration): Serv
   return [...new Set([...voters, ...outgoing])].filter((server) => !witnesses.includes(server));
 }
 
-/** The hashes that each member reported for the last few checks. */
 export class Reports {
   readonly #byIndex = new Map<LogIndex, Map<ServerId, string>>();
 
-  /** Returns false if the check is older than all those that are kept. */
+  /** Records a hash. Returns false if its check is too old to be kept. */
   add(index: LogIndex, server: ServerId, hash: string): boolean {
     let reports = this.#byIndex.get(index);
     if (reports === undefined) {

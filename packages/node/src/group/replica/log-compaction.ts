@@ -6,9 +6,9 @@ import type { LogProposal } from "../writes/log-proposal.js";
 export interface LogCompactionPolicy {
   /** The most entries kept below a checkpoint for followers that are slightly behind. */
   readonly logKeepEntries: number;
-  /** The most bytes kept for the same purpose. */
+  /** The most bytes kept below a checkpoint for followers that are slightly behind. */
   readonly logKeepBytes: number;
-  /** The most bytes kept for active members that still need them. */
+  /** The most bytes of entries kept because an active member still needs those entries. */
   readonly logKeepActiveBytes: number;
   /** The most bytes kept for members catching up from a snapshot, unless `logKeepActiveBytes` is larger. */
   readonly logKeepSnapshotBytes: number;
@@ -22,7 +22,6 @@ export interface LogCompactionOptions {
   readonly log: LogWriter;
   readonly policy: LogCompactionPolicy;
   readonly isWitness: boolean;
-  /** See `SpaceForEntries`. */
   readonly hasSpare: () => boolean;
   readonly logger: Logger;
   /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
@@ -32,9 +31,9 @@ export interface LogCompactionOptions {
 }
 
 /**
- * Compacts the log after a checkpoint, and never beyond it (W5, S4). A short tail is kept for slow followers, and a
- * longer one for active members that need it. The longest is kept for a member that is receiving a snapshot, which
- * could otherwise need one snapshot after another. That tail is given up when disk space is low (W12).
+ * Compacts the log after a checkpoint, and never beyond the checkpoint (W5, S4). A short tail of the log is always kept
+ * for slow followers, and a longer tail if an active member needs it. A member that is receiving a snapshot gets the
+ * longest tail, so that it does not need a second snapshot. That longest tail is given up when disk space is low (W12).
  *
  * A witness cannot send snapshots, so it keeps its log until the leader reports that all data members have it (R24).
  */
@@ -65,7 +64,7 @@ export class LogCompaction {
     );
   }
 
-  /** Deletes leftover segments below the log's base, because a full disk may never see another compaction (W12). */
+  /** Deletes leftover segments below the log's base now, since a full disk may see no further compaction (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;

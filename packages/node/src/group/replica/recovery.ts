@@ -5,8 +5,7 @@ import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { configurationOf } from "../writes/entry-bodies.js";
 
 /**
- * Builds the Raft core's restart state from the log, and checks it against the store's checkpoint (S3, S4). It does not
- * need the store itself, so a witness recovers in the same way (R24).
+ * Builds the Raft core's restart state from the log, and checks the log against the store's checkpoint (S3, S4).
  *
  * A new group gets an empty log whose base holds the initial configuration. In a restored cluster the base is at the
  * snapshot's index, so members that join later receive the restored data as an ordinary snapshot (R23).
@@ -62,7 +61,7 @@ export async function recover(
   };
 }
 
-/** Checks that node.json and the log agree on this server's id. With another id it could never rejoin. */
+/** Checks that node.json and the log agree on this server's id. Under a wrong id the server could never rejoin. */
 function demandOwnLog(
   group: GroupId,
   { membersIndex, name, serverId: own }: NodeRecord,
@@ -71,7 +70,7 @@ function demandOwnLog(
   // A joining node replays configurations from before it joined, in which another server may have had its name.
   if (index < membersIndex) return;
   const { directory = null, voters } = configuration;
-  // The founding configuration has only voters and no names. A joining node starts with an empty one.
+  // The founding configuration lists voters but no names. A joining node starts with an empty configuration.
   const known = directory?.members.find((member) => member.name === name)?.id ?? null;
   const isOther = directory === null ? voters.length > 0 && !voters.includes(serverId(own)) : known !== null;
   if (!isOther || known === own) return;
@@ -89,7 +88,7 @@ export function durable(log: LogWriter): Promise<void> {
   });
 }
 
-/** Returns the configuration for an empty log. A joining node's is empty until it receives the leader's log (R21). */
+/** Returns the configuration for an empty log. A joining node has no members until it gets the leader's log (R21). */
 function initialConfiguration(record: NodeRecord): Configuration {
   const nobody = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
   if (record.start === "join") return nobody;

@@ -22,9 +22,7 @@ export class Replica {
   #unopened: UnopenedStore | null = null;
   #damage: StoreCorruptError | null = null;
   #exchanging: Promise<void> | null = null;
-  /** Forwards `StateMachine.onHashCheck` from the current state machine. */
   onHashCheck: (point: HashPoint) => void = () => undefined;
-  /** Forwards `StoreOptions.onDamage` from the current store. */
   onDamage: (damage: StoreCorruptError) => void = () => undefined;
 
   readonly #logFormat: number;
@@ -85,7 +83,7 @@ export class Replica {
     return this.#live.machine;
   }
 
-  /** The users as last applied, even while the store is damaged or being replaced. Null if it was never opened. */
+  /** The last applied users, even while the store is damaged or being replaced. Null if no store was ever opened. */
   get users(): StateMachine["users"] | null {
     return this.#live?.machine.users ?? null;
   }
@@ -113,15 +111,15 @@ export class Replica {
     return this.#intactStore().openSnapshot();
   }
 
-  /** Fails the store because of damage that was detected outside it. */
+  /** Marks the store as failed, when code outside the store has detected the damage. */
   damaged(damage: StoreCorruptError): void {
     this.#damage ??= damage;
     this.#live?.store.fail(damage);
   }
 
   /**
-   * Closes the store and opens the received snapshot in its place. Nothing may be applied meanwhile. The exchange
-   * cannot be rolled back, so a failure is fatal and the next start completes it.
+   * Closes the store and opens the received snapshot in its place. Nothing may be applied meanwhile. A failure is
+   * fatal, because the exchange cannot be rolled back. The next start then completes the exchange.
    */
   async exchange(): Promise<void> {
     this.#exchanging = this.#exchange();

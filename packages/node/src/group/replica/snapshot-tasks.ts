@@ -22,8 +22,8 @@ export class SnapshotTasks {
   }
 
   /**
-   * Call this before the same Ready's write goes to the log, because that write may remove entries that are being
-   * applied. Call the returned function after the write, with its log sequence number.
+   * Call this before the Ready's storage write goes to the log, because the write may remove entries that are being
+   * applied. After the write, call the returned function with the write's log sequence number.
    */
   prepare(tasks: readonly SnapshotTask[]): (logSeq: number) => void {
     const { applier, onFailed, snapshots } = this.#options;

@@ -1,4 +1,4 @@
-/** Unused bandwidth from this much time may be sent in a burst, which makes up for late timers. */
+/** After a late timer, a sender may catch up on at most this much time in one burst. */
 const BURST_MS = 50;
 
 /** A rate limiter in bytes per second, shared by several senders. */

@@ -4,7 +4,7 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/** The term in messages about a snapshot requested for healing. Older versions ignore it, as no leader has term 0. */
+/** The term that marks the messages of a snapshot for healing. Older versions ignore them, as no leader has term 0. */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */
@@ -19,7 +19,7 @@ export interface SnapshotGiverOptions extends Omit<SnapshotSenderOptions, "annou
   readonly appliedIndex: () => LogIndex | null;
 }
 
-/** Sends snapshots to members with a damaged store. Any member can, since stores hold only committed data (R26). */
+/** Sends snapshots to members with a damaged store. A follower may do so too: stores hold only committed data (R26). */
 export class SnapshotGiver {
   readonly sender: SnapshotSender;
   readonly #options: SnapshotGiverOptions;

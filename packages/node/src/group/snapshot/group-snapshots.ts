@@ -38,7 +38,6 @@ export interface GroupSnapshotsOptions {
   readonly idleMs: number;
   /** The most snapshots that clients may download at the same time. */
   readonly savesMax: number;
-  /** See `SnapshotReceiverOptions`. */
   readonly hasRoom: (bytes: number) => boolean;
   readonly sendBytes: (peer: ServerId, frame: PackedFrame) => void;
   /** Resends one of the core's snapshot announcements. */
@@ -47,7 +46,6 @@ export interface GroupSnapshotsOptions {
   readonly logger: Logger;
 }
 
-/** The metrics of a node's snapshots. */
 export interface SnapshotCounts {
   readonly sent: number;
   readonly sentBytes: number;
@@ -128,7 +126,7 @@ export class GroupSnapshots {
     return this.#receiver.isTakingIn;
   }
 
-  /** Requests a snapshot at `index` or later from a member, and discards any that was being received (R26). */
+  /** Discards any partial snapshot, and asks a member for a snapshot at `index` or later (R26). */
   ask(from: ServerId, index: LogIndex, nowMs: number): void {
     const base = { ...this.#options.raft.status().base, index };
     this.#isAnnounced = false;
@@ -146,7 +144,6 @@ export class GroupSnapshots {
     return this.#sender.coveredFor(peer);
   }
 
-  /** Notes the snapshot announcements among the core's outgoing messages. Followers respond by fetching the data. */
   announced(messages: readonly Message[]): void {
     this.#sender.announced(messages, performance.now());
   }
@@ -165,10 +162,10 @@ export class GroupSnapshots {
   }
 
   /**
-   * Replaces the store with the received snapshot, and returns whether it did. Call this as soon as the core issues the
-   * task, so that later tasks cannot discard the received data first.
-   * @param mayBegin resolves once the base is durable in the log and nothing is being applied. From then on, a restart
-   * completes the installation after a crash. It resolves to false to cancel.
+   * Replaces the store with the received snapshot, and returns false if cancelled. Call this as soon as the core issues
+   * the task, so that later tasks cannot discard the received data first.
+   * @param mayBegin resolves to true once the base is durable in the log and nothing is being applied, or to false to
+   * cancel. If the node crashes after the base is durable, the next start completes the installation.
    */
   install(base: LogBase, mayBegin: () => Promise<boolean>): Promise<boolean> {
     const { logger, raft, replica } = this.#options;
@@ -199,9 +196,9 @@ export class GroupSnapshots {
   }
 
   /**
-   * Sends a backup snapshot of the applied state to a client. Returns false without sending if too many are in
-   * progress, since each holds state in memory and old versions on disk (C7).
-   * @param isAllowed is called once the snapshot is open. On false nothing is sent, and the caller reports the error.
+   * Sends a backup snapshot of the applied state to a client. Returns false without sending if too many backups are in
+   * progress, since each backup holds state in memory and old versions on disk (C7).
+   * @param isAllowed is called once the snapshot is open. If it resolves to false, the caller must report the error.
    * @throws {StoreError} if the snapshot cannot be opened.
    */
   async save(
@@ -231,7 +228,6 @@ export class GroupSnapshots {
     return true;
   }
 
-  /** Stops sending snapshots to followers, because this server is no longer the leader. */
   notLeading(): void {
     this.#sender.stop();
   }

@@ -2,7 +2,7 @@ import { encodeAbout } from "@raftkv/store";
 import { clearTimeout, delay as pause, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { SaveOptions } from "./save.js";
 
-/** Consumes one piece of a snapshot file, and resolves when it is ready for the next. */
+/** Consumes one piece of a snapshot file, and resolves when the consumer is ready for the next piece. */
 export type TakePiece = (bytes: Uint8Array) => Promise<void>;
 
 /**

@@ -9,11 +9,11 @@ import { ASKED } from "./giver.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
-/** The CPU throttle opens a little each time a transfer has run this much longer. */
+/** During a long transfer, the CPU throttle is loosened a little at this interval. */
 const HURRY_MS = 15_000;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
-/** This exceeds any sender's window. Further chunks are dropped and fetched again later. */
+/** This limit exceeds any sender's window. Chunks beyond the limit are dropped and fetched again later. */
 const QUEUED_CHUNKS_MAX = 64;
 
 export interface SnapshotReceiverOptions {
@@ -38,7 +38,6 @@ export interface ReceivedSnapshot {
 
 type Wanted = Extract<SnapshotTask, { kind: "receive" }>;
 
-/** A snapshot stream that is being received. */
 interface Incoming {
   readonly wanted: Wanted;
   readonly transfer: number;
@@ -61,9 +60,7 @@ export class SnapshotReceiver {
   #incoming: Incoming | null = null;
   /** The complete snapshot, until it is installed or discarded. */
   #complete: Incoming | null = null;
-  /**
-   * Set while an installation runs or after it is cancelled, because the log may refer to the snapshot's files (S10).
-   */
+  /** True during an installation and after a cancelled one, because the log may refer to the snapshot's files (S10). */
   #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
   #fetchedMs = 0;
@@ -95,7 +92,7 @@ export class SnapshotReceiver {
     return (this.#incoming?.unfinished ?? 0) > 0;
   }
 
-  /** Starts fetching a snapshot, and drops the partial data of any other. */
+  /** Starts fetching a snapshot, and drops the partial data of any other snapshot. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
     if (this.given !== null) this.#complete = null;
@@ -135,9 +132,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Runs `install` after the queued disk operations, and notifies the sender on success. Returns false if it was
-   * cancelled. Later operations, such as receiving another snapshot, wait for it, because the log may already refer to
-   * this snapshot (S10).
+   * Runs `install` after the queued disk operations, and notifies the sender on success. Returns false if `install` was
+   * cancelled. Later operations wait for the installation, because the log may already refer to this snapshot (S10).
    */
   install(install: () => Promise<boolean>): Promise<boolean> {
     this.#wanted = null;
@@ -203,7 +199,7 @@ export class SnapshotReceiver {
       // An earlier chunk was lost.
       if (writer === null || message.number > writer.next) return;
       if (message.number < writer.next) {
-        // A duplicate is acknowledged too, so that the sender knows that the link works, however slowly.
+        // Acknowledge a duplicate too. It shows the sender that the link is slow, not dead.
         this.#acknowledge(incoming, writer);
         return;
       }
@@ -243,7 +239,7 @@ export class SnapshotReceiver {
     this.#options.onReceived({ from: wanted.from, term: wanted.term, base });
   }
 
-  /** Queues a step for `incoming`. The step is skipped if the stream was dropped, and drops the stream if it fails. */
+  /** Queues a step for `incoming`. The step is skipped if the stream was dropped. A failed step drops the stream. */
   #take(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;
     incoming.unfinished += 1;

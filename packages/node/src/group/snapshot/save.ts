@@ -14,11 +14,11 @@ export interface SaveOptions {
   readonly about: SnapshotAbout;
   readonly reader: SnapshotReader;
   readonly bandwidth: Bandwidth;
-  /** The idle timeout for the client. It is needed because an open snapshot keeps LevelDB from freeing disk space. */
+  /** The client's idle timeout. An open snapshot keeps LevelDB from freeing disk space, so it must not stay open. */
   readonly idleMs: number;
 }
 
-/** Streams a snapshot in the file format of `raftkv snapshot save`. A missing last chunk reveals a truncated file. */
+/** Streams a snapshot in the file format of `raftkv snapshot save`. */
 export async function sendSaved(options: SaveOptions, response: ServerResponse): Promise<void> {
   const { about, bandwidth, idleMs, reader } = options;
   response.writeHead(200, { "content-type": "application/octet-stream" });
@@ -46,9 +46,9 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
 }
 
 /**
- * Tracks whether the client is still reading. With pipelined requests, only the active response is notified when the
- * connection closes, so this class watches the socket too. A queued response would otherwise keep its snapshot, and the
- * old versions on disk, forever (C7).
+ * Tracks whether the client is still reading. It watches the socket as well as the response, because Node does not
+ * notify a pipelined response that is still queued when the connection closes. Such a response would keep its snapshot
+ * open forever (C7).
  */
 class Receiver {
   readonly #response: ServerResponse;
@@ -74,7 +74,7 @@ class Receiver {
   async drained(): Promise<void> {
     // A large value is a single write that may outlast the timeout, so progress is measured on the socket.
     const progress = new LinkProgress();
-    // Checks are counted instead of time, so that a pause of this process does not time the client out.
+    // Counting checks, not elapsed time, keeps a pause of this process from timing the client out.
     let idleChecks = 0;
     let unsentBytes = this.#response.writableLength;
     const timer = setInterval(() => {

@@ -11,7 +11,6 @@ const ANNOUNCE_AGAIN_MS = 500;
 
 export interface SnapshotSenderOptions {
   readonly bandwidth: Bandwidth;
-  /** The idle timeout for a follower's stream. */
   readonly idleMs: number;
   readonly openSnapshot: () => Promise<SnapshotReader>;
   /** Returns the term and configuration at a log index, as the base for a snapshot. */
@@ -55,7 +54,7 @@ export class SnapshotSender {
     return this.#sentBytes;
   }
 
-  /** Returns the index of the snapshot being sent to `peer`, or null. The peer will need the log after it. */
+  /** Returns the index of the snapshot being sent to `peer`, or null. The peer will need all later entries. */
   coveredFor(peer: ServerId): LogIndex | null {
     const follower = this.#followers.get(peer);
     return follower === undefined ? null : (follower.transfer?.base ?? follower.announced.base).index;
@@ -120,7 +119,7 @@ export class SnapshotSender {
     this.#followers.clear();
   }
 
-  /** Opens a new stream. Any existing one is closed, since the follower does not know about it. */
+  /** Opens a new stream. An existing stream is closed first, since the follower does not know its id. */
   async #open(follower: Follower, nowMs: number): Promise<void> {
     if (follower.opening) return;
     follower.opening = true;

@@ -8,7 +8,7 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
-/** An acknowledgement shrinks the timeout by at most this factor, because they arrive in bursts after a silence. */
+/** Acknowledgements arrive in bursts after a silence, so each may shrink the timeout by no more than this factor. */
 const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {
@@ -16,14 +16,11 @@ export interface TransferOptions {
   readonly id: number;
   readonly announced: InstallSnapshot;
   readonly reader: SnapshotReader;
-  /** The log position that the snapshot covers. */
   readonly base: LogBase;
   readonly bandwidth: Bandwidth;
-  /** When the follower requested the snapshot. */
   readonly askedMs: number;
   readonly send: (body: SnapshotBody) => void;
   readonly onSent: (bytes: number) => void;
-  /** Called when the snapshot cannot be read. */
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -74,8 +71,9 @@ export class Transfer {
   }
 
   /**
-   * Handles a repeated fetch for the chunks from `next` on. They are resent from memory (S10), but only after the
-   * retransmission timeout. On a slow link they may still be in transit, and duplicates would delay new chunks.
+   * Handles a repeated fetch for the chunks from `next` on. The chunks are resent from memory (S10), but only after the
+   * retransmission timeout. On a slow link the originals may still be in transit, and duplicates would delay new
+   * chunks.
    */
   resume(next: number, nowMs: number): void {
     this.#advance(next);

@@ -1,7 +1,7 @@
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { Configuration, ServerId } from "raft-ts";
 
-/** A member's wall clock minus the leader's monotonic clock. The network delay makes it a range, not a value. */
+/** A member's wall clock minus the leader's monotonic clock. Because of network delay, only a range is known. */
 export interface ClockReading {
   readonly lowMs: number;
   readonly highMs: number;
@@ -17,7 +17,7 @@ export function agreedOffset(
   ownMs: number,
 ): number | null {
   const offsets = [...voters, ...outgoing].flatMap((voter) => readings.get(voter)?.lowMs ?? []);
-  // The leader's own clock is tried first. The others are tried earliest first, since an early time deletes nothing.
+  // Try the leader's own clock first, then the others from the earliest. A time that is too early deletes no data.
   for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
     const agrees = (voter: ServerId): boolean => {
       const reading = readings.get(voter);
@@ -33,7 +33,7 @@ export function isOff(reading: ClockReading, offsetMs: number): boolean {
   return Math.abs(errorOf(reading, offsetMs)) > CLOCK_TOLERANCE_MS;
 }
 
-/** Returns the least amount by which a clock is ahead of `offsetMs`. It is negative if the clock is behind. */
+/** Returns the distance from `offsetMs` to the reading's range: positive if the clock is ahead, negative if behind. */
 export function errorOf({ highMs, lowMs }: ClockReading, offsetMs: number): number {
   return Math.max(0, lowMs - offsetMs) + Math.min(0, highMs - offsetMs);
 }

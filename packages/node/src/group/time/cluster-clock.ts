@@ -7,18 +7,17 @@ import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
 /** The interval at which the leader polls all clocks. A response that arrives in a later round is ignored. */
 const ROUND_MS = 1_000;
-/** The retry interval while writes are waiting for the result, since a member's lane may still be connecting. */
+/** The retry interval while writes wait for a decision. A request is lost if the member's lane is still connecting. */
 const ASK_AGAIN_MS = 100;
 /** After this many rounds without responses from a majority, the voters are considered to disagree. */
 const SILENT_ROUNDS_MAX = 2;
 /** A leader with no voter to ask accepts a jump of its clock once the clock has been steady for this long. */
 const JUMP_WAIT_MS = 5 * 60_000;
 
-/** The machine's clocks. */
 export interface Clocks {
   readonly wallMs: () => number;
   readonly monotonicMs: () => number;
-  /** Unlike the other two, this clock is never set and also runs while the machine is suspended. */
+  /** The uptime cannot be set, and it keeps counting while the machine is suspended. */
   readonly uptimeMs: () => number;
 }
 
@@ -42,7 +41,7 @@ export class ClusterClock {
   #round = { startMs: -Infinity, askedMs: -Infinity, ownOffsetMs: 0, isDecided: false };
   /** The responses in this round. */
   readonly #readings = new Map<ServerId, ClockReading>();
-  /** The previous round's responses, which stand in for those that have not arrived yet. */
+  /** The previous round's responses. They are used for members that have not responded in this round yet. */
   #earlierReadings: ClockReadings = new Map();
   /** The last agreed offset, or null if there has been none. */
   #offsetMs: number | null = null;
@@ -73,14 +72,15 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the timestamp for a record. While no majority agrees, the last agreed time keeps running. If there was
-   * none, the earliest clock not before `notBeforeMs` is used, because a timestamp in the future cannot be corrected.
+   * Returns the timestamp for a record. While no majority agrees, the last agreed time keeps running. If no time was
+   * ever agreed, the earliest member's clock that has reached `notBeforeMs` is used. Erring early is safer, because a
+   * timestamp in the future cannot be corrected.
    */
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;
     const [nowMs, ownMs] = [monotonicMs(), wallMs()];
     const timeMs = this.#offsetMs === null ? this.#guess(nowMs, ownMs, notBeforeMs) : nowMs + this.#offsetMs;
-    // This member's own clock is more precise, so it is used whenever it is within the tolerance.
+    // Prefer this member's own clock if it is within the tolerance, because it is more precise than the agreed time.
     return Math.max(0, Math.abs(ownMs - timeMs) <= CLOCK_TOLERANCE_MS ? ownMs : Math.round(timeMs));
   }
 
@@ -140,7 +140,7 @@ export class ClusterClock {
     const isOlder = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
     if (voters.length === 1 || (offsetMs === null && voters.some(isOlder))) {
-      // The leader falls back on its own clock only after every voter that can respond has, and none contradicts it.
+      // The leader uses its own clock only if all voters that support clock requests have responded and none disagrees.
       const isWaiting = (voter: ServerId): boolean =>
         !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
       const contradicts = (voter: ServerId): boolean => {

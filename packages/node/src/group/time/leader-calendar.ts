@@ -12,7 +12,7 @@ export interface LeaderCalendarOptions extends ClusterClockOptions {
   readonly logTimeMs: () => number | null;
 }
 
-/** Reports this member's clock to the leader, and keeps the calendar in the log up to date while it leads (F11). */
+/** Reports this member's clock to the leader. On the leader, it keeps the calendar in the log up to date (F11). */
 export class LeaderCalendar {
   readonly #options: LeaderCalendarOptions;
   /** Null unless this member is the leader. */
@@ -23,7 +23,7 @@ export class LeaderCalendar {
     this.#options = options;
   }
 
-  /** Whether the calendar in the log matches this leader's, so that writes that depend on the time may be proposed. */
+  /** Whether the calendar in the log matches this leader's. Time-dependent writes may be proposed only then. */
   get isSettled(): boolean {
     return (
       this.#clock?.isSettled === true && this.#options.logTimeMs() !== null && this.#calendarUpdate() === null
@@ -45,7 +45,7 @@ export class LeaderCalendar {
     return (this.#clock?.agreedOffsetMs ?? null) === null ? null : this.nowMs();
   }
 
-  /** Returns the timestamp for a record. One is available even while no majority agrees. */
+  /** Returns the timestamp for a record, even while no majority agrees on the time. */
   nowMs(): number {
     const machine = this.#options.machine();
     const originMs = machine?.calendar.originMs ?? 0;
@@ -78,7 +78,6 @@ export class LeaderCalendar {
     else send(from, { kind: "clockResponse", group, sentMs, wallMs: Math.max(0, Math.floor(wallMs())) });
   }
 
-  /** Returns the command to propose now, or null if none is due. */
   due(): Command | null {
     if (this.#resumes && this.isHeld) return { kind: "expiryResume" };
     return this.#clock?.isSettled === true ? this.#calendarUpdate() : null;

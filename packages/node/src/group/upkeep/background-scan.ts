@@ -5,7 +5,7 @@ export class BackgroundScan {
   #isRunning = false;
   #failure: { readonly error: unknown } | null = null;
 
-  /** Rethrows the error of a failed read, unless the cause was that the store became unavailable. */
+  /** Rethrows the error of a failed read, unless the read failed because the store became unavailable. */
   get isRunning(): boolean {
     if (this.#failure !== null) throw this.#failure.error;
     return this.#isRunning;

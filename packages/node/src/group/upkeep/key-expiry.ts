@@ -1,7 +1,7 @@
 import type { Command, DueKey, ExpiringKeys } from "@raftkv/fsm";
 import { BackgroundScan } from "./background-scan.js";
 
-/** The most keys that one entry deletes. It delays the following writes by about a millisecond. */
+/** The most keys that one entry deletes. Such an entry delays later writes by about a millisecond. */
 const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const SCAN_KEYS_MAX = 2_000;
@@ -10,7 +10,7 @@ const CLOCK_ENTRY_MS_MIN = 200;
 const CLOCK_ENTRY_MS_MAX = 10_000;
 const NO_KEY = new Uint8Array();
 
-/** Finds expired keys in the background, and deletes them in small entries (F9). It lives for one leader's term. */
+/** Finds expired keys in the background, and deletes them in small entries (F9). Each term has its own instance. */
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
   readonly scan = new BackgroundScan();
@@ -38,7 +38,8 @@ export class KeyExpiry {
       this.scan.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
-    // A new leader resumes from the last timestamp in the log. Without clock entries, an election would extend TTLs.
+    // A new leader's clock resumes from the last timestamp in the log. Clock entries keep that timestamp recent, so
+    // that an election extends TTLs only slightly.
     const intervalMs = Math.min(
       CLOCK_ENTRY_MS_MAX,
       Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextMs - nowMs) / 100),
@@ -54,13 +55,13 @@ export class KeyExpiry {
     return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
   }
 
-  /** Any TTL that is set from now on expires after `appliedMs`, so the next scan can safely start there. */
+  /** Scans for expired keys. Later writes set expiry times after `appliedMs`, so `#from` can advance that far. */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
     const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;
     this.#from = first !== undefined && first.dueMs <= appliedMs ? first : { dueMs: appliedMs, key: NO_KEY };
     this.#due = keys;
-    // The next scan then runs immediately, and finds these keys again if their entry was rejected.
+    // Leave `#nextMs` in the past, so that the next scan finds these keys again if their entry is rejected.
     if (keys.length > 0) return;
     const later = await this.#keys.between({ dueMs: nowMs + 1, key: NO_KEY }, Infinity, 1);
     this.#nextMs = later.keys[0]?.dueMs ?? Infinity;

@@ -6,7 +6,7 @@ const ROUND_MS = 500;
 /** The most streams examined in one background read. */
 const SCAN_STREAMS_MAX = 32;
 
-/** Applies retention limits, deletes trimmed chunks and ends abandoned streams. It lives for one leader's term. */
+/** Applies retention limits, deletes trimmed chunks and ends abandoned streams. Each term has its own instance. */
 export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
@@ -25,9 +25,7 @@ export class StreamUpkeep {
     this.#wallMs = wallMs;
   }
 
-  /**
-   * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is monotonic.
-   */
+  /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is monotonic. */
   next(nowMs: number): Command | null {
     if (this.scan.isRunning) return null;
     const command = this.#ready.shift();
@@ -38,8 +36,8 @@ export class StreamUpkeep {
     if (this.#names.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceMs = nowMs - this.#roundAtMs;
-      // Long trims get as much time as the round took. Otherwise, with many streams, each would get one entry per
-      // round.
+      // After a round, long trims may continue for as long as the round took. With many streams, rounds would otherwise
+      // run back to back, and a trim would advance by only one entry per round.
       const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
       const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
       if (sweep !== null || sinceMs < ROUND_MS) return sweep;

@@ -2,9 +2,7 @@ import type { Command, StateMachine } from "@raftkv/fsm";
 import { KeyExpiry } from "./key-expiry.js";
 import { StreamUpkeep } from "./stream-upkeep.js";
 
-/**
- * Alternates between key expiry and stream upkeep on the leader, so that a backlog in one does not starve the other.
- */
+/** Alternates between key expiry and stream upkeep on the leader, so that neither can starve the other. */
 export class Upkeep {
   readonly machine: StateMachine;
   readonly #expiry: KeyExpiry;
@@ -15,7 +13,7 @@ export class Upkeep {
   constructor(machine: StateMachine, agreedMs: () => number | null) {
     this.machine = machine;
     this.#expiry = new KeyExpiry(machine.expiring);
-    // At time 0 no record is too old, while the limits on size and count still apply.
+    // Without an agreed time, 0 is passed. No record is then too old, but the size and count limits still apply.
     this.#streams = new StreamUpkeep(machine.streams, () => agreedMs() ?? 0);
   }
 
@@ -23,9 +21,7 @@ export class Upkeep {
     return this.#expiry.scan.isRunning || this.#streams.scan.isRunning;
   }
 
-  /**
-   * Returns the next command, or null. It must not be called while an earlier one is in flight. `nowMs` is log time.
-   */
+  /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is log time. */
   next(nowMs: number): Command | null {
     const { calendar, logTimeMs } = this.machine;
     if (calendar.isHeld) return null;

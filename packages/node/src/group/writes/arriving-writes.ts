@@ -5,20 +5,19 @@ import { STOPPING, overloaded } from "../../base/refusals.js";
 
 /** The longest wait for the leader's own disk. The followers' disks may be enough to commit (thesis §10.2.1). */
 const HOLD_MS_MAX = 3;
-/** A batch with this many forwarded writes is a "crowd". Smaller batches leave the CPUs idle and should overlap. */
+/** A batch with this many forwarded writes is a "crowd". Smaller batches leave CPU to spare, so they may overlap. */
 const CROWD_WRITES = 8;
-/** The log accepts at most 512 MiB at a time, and a single write may take most of that. */
+/** This is far below the 512 MiB that the log accepts at a time, since one write alone can be very large. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 const TIMER_RESOLUTION_MS = 1;
 const TOO_LATE = overloaded("the write's deadline passed while it waited for a batch: nothing was done");
 
 /**
- * Batches writes before they are proposed. A batch holds the writes of the current event-loop turn, those that arrived
- * while the local disk was busy, and those that wait for more to arrive (see `Linger`). A busy log would not write them
- * any sooner, and one batch needs only one message, sync and acknowledgement per follower.
+ * Batches writes before they are proposed, because a batch needs only one message, sync and acknowledgement per
+ * follower. Writes wait while the local disk is busy, since the log could not store them any sooner. They also wait
+ * while more writes are expected (see `Linger`).
  *
- * A single client with one write in flight never waits, unless the followers committed its previous write before the
- * local disk finished syncing it.
+ * A single client with one write in flight never waits, unless the local disk is still syncing its previous write.
  */
 export class ArrivingWrites {
   /** Schedules a turn, in which `take` is called again. */
@@ -39,7 +38,7 @@ export class ArrivingWrites {
   #forwarded = 0;
   /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
   #hasCrowdLeft = false;
-  /** When writes started waiting for that batch to be answered, or null if none are waiting for it. */
+  /** When writes started waiting for the previous crowd to be answered, or null if none are waiting. */
   #behindSinceMs: number | null = null;
 
   constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
@@ -70,7 +69,7 @@ export class ArrivingWrites {
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    // A lone pipeline does not linger, because its client has already batched its writes and no others are expected.
+    // Do not linger if one pipeline is the only writer, because its client has already batched its writes.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
     const isCrowd = this.#hasCrowdLeft && this.#forwarded === this.#waiting.length;
@@ -102,13 +101,12 @@ export class ArrivingWrites {
     let bytes = 0;
     const end = proposals.findIndex((proposal, i) => (bytes += proposal.bytes) > TURN_BYTES_MAX && i > 0);
     if (end === -1) return proposals;
-    // Rejecting expired writes frees budget, which may have admitted new writes in the meantime.
+    // `#waiting` may not be empty: rejecting expired writes frees budget, which can admit new writes.
     this.#waiting = [...proposals.slice(end), ...this.#waiting];
     this.#wake();
     return proposals.slice(0, end);
   }
 
-  /** Rejects the waiting writes when the node stops. None of them has taken effect (C4). */
   abandon(): void {
     this.#stopTimer();
     const proposals = this.#waiting;
@@ -141,7 +139,6 @@ export class ArrivingWrites {
     return this.#behindSinceMs + this.#behindMsMax - nowMs;
   }
 
-  /** Returns how much longer writes should wait for the local disk. */
   #holdMs(nowMs: number): number {
     if (this.#unsynced === 0) return 0;
     this.#heldSinceMs ??= nowMs;
@@ -149,7 +146,7 @@ export class ArrivingWrites {
   }
 }
 
-/** Returns the writes' session if they all share one and each names a predecessor, otherwise 0. */
+/** Returns the session if all the writes belong to one session's pipeline (each names a predecessor), otherwise 0. */
 function pipelineSessionOf(writes: readonly LogProposal[]): number {
   const session = writes[0]?.envelope.session ?? 0;
   for (const { envelope } of writes) if (envelope.predecessor === 0 || envelope.session !== session) return 0;

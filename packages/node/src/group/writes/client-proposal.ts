@@ -7,7 +7,6 @@ import type { DurationHistogram } from "../../base/duration-histogram.js";
 import type { LogProposal } from "./log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 
-/** Receives the outcome of a write. */
 export interface WriteOrigin {
   applied(requestId: number, result: CommandResult): void;
   refused(requestId: number, refusal: RequestRefusal): void;

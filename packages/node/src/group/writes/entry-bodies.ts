@@ -39,8 +39,8 @@ export class EntryBodies {
   }
 
   /**
-   * Encodes the appended entries into one buffer, which is written to the log and sent to peers without being encoded
-   * again (W2). Commands are stamped with `stampMs`, the leader's log time (F5).
+   * Encodes the appended entries into one buffer, which serves both the log and the peers without being encoded again
+   * (W2). Commands are stamped with `stampMs`, the leader's log time (F5).
    */
   encode(appended: AppendedProposals<LogProposal>, stampMs: number): void {
     const { firstIndex, term, proposals, kind, configuration } = appended;
@@ -77,7 +77,7 @@ export class EntryBodies {
     return shapes;
   }
 
-  /** Returns the frames for `runs`. If an index and term was staged twice, the core accepted the later copy. */
+  /** Returns the frames for `runs`. If an entry was staged twice, the later copy is the one that the core accepted. */
   collect(runs: readonly TermRun[]): Frame[] {
     const only = this.#staged.length === 1 ? this.#staged[0] : undefined;
     const run = runs[0];
@@ -99,7 +99,7 @@ export class EntryBodies {
     this.#staged = [];
   }
 
-  /** Copies range by range, because the appends of one turn can add up to thousands of entries. */
+  /** Adds the run's frames range by range. A lookup per entry would be slow, as a turn can stage thousands. */
   #addRun(frames: Frame[], { term, from, to }: TermRun): void {
     for (let index = from; index < to;) {
       const at = this.#stagedWith(index, term);
@@ -171,7 +171,7 @@ export function shapesOf(frames: readonly Frame[], from: LogIndex, group: GroupI
   return { from, to: index, runs, sizes, configurations };
 }
 
-/** @throws {TypeError} if the body cannot be decoded. Since its checksum matched, a newer version wrote it. */
+/** @throws {TypeError} if the body cannot be decoded, which suggests that a newer version wrote it. */
 export function configurationOf(frame: Frame): Configuration {
   return decodeConfiguration(frame.body.toString("utf8"));
 }

@@ -14,15 +14,15 @@ const SKIP_BATCHES_MAX = 4_096;
 
 /**
  * Decides how long writes wait for others that are likely to follow. Clients usually write again as soon as they get a
- * reply, so 64 clients that were answered together return within a few milliseconds. Without a wait, the first would be
- * proposed alone, and a batch costs three servers about 2 ms of CPU whether it has one write or 64.
+ * reply, so 64 clients that were answered together return within a few milliseconds. Proposing the first write alone
+ * would be wasteful: a batch costs three servers about 2 ms of CPU, whether it has one write or 64.
  *
- * The leader expects as many writes as it just answered, and waits for them for half the latency of a batch, up to
- * `maxMs`. A single client therefore never waits. If the expected writes repeatedly fail to arrive, lingering is
+ * The leader expects as many new writes as it just answered, so a single client never waits. The wait lasts at most
+ * half the latency of a batch, and at most `maxMs`. If the expected writes repeatedly fail to arrive, lingering is
  * suspended for a while, so that slow clients do not set the pace for a fast one.
  *
  * A "crowd" of writes forwarded by other members takes longer to return and arrives in parts. The leader waits a full
- * batch latency for it, and the wait pays off even if only some of the writes arrive.
+ * batch latency for a crowd, and the wait pays off even if only some of the writes arrive.
  */
 export class Linger {
   readonly #maxMs: number;
@@ -48,8 +48,8 @@ export class Linger {
   }
 
   /**
-   * Returns how much longer the `arrived` writes should wait for more, or 0. `unanswered` is the number of earlier
-   * writes still in flight. It must be called in every turn.
+   * Returns how much longer the `arrived` writes should wait for more, or 0. Call this in every turn. `unanswered` is
+   * the number of earlier writes still in flight.
    */
   waitMs(arrived: number, unanswered: number, nowMs: number, isCrowd = false): number {
     this.#isCrowd = isCrowd;

@@ -3,7 +3,7 @@ import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
 import type { LogIndex, Proposal, Term } from "raft-ts";
 import type { RequestRefusal } from "../../base/refusals.js";
 
-/** A command to append to the log. Exactly one of `applied` and `refused` is eventually called, once. */
+/** A command to append to the log. It ends with exactly one call to either `applied` or `refused`. */
 export interface LogProposal extends Proposal {
   bytes: number;
   command: Command;

@@ -2,7 +2,7 @@ import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 
-/** One slow sync must not cause a leadership transfer. Counting ticks excludes time when the process is paused. */
+/** The limit is high, so that one slow sync causes no leadership transfer. Ticks stop while the process is paused. */
 const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {
@@ -28,7 +28,7 @@ export class LogWrites {
     this.#options = options;
   }
 
-  /** The log's sequence number for the last appended batch. Wait for it to be sure that all writes are durable. */
+  /** The sequence number of the last batch appended to the log. Once that batch is durable, all writes are durable. */
   get lastSeq(): number {
     return this.#lastSeq;
   }

@@ -5,7 +5,6 @@ import type { AppendedProposals, LogIndex, Term } from "raft-ts";
 import type { LogProposal } from "./log-proposal.js";
 import { OUTCOME_UNKNOWN } from "../../base/refusals.js";
 
-/** The interval at which pending writes are checked for expired deadlines. */
 const EXPIRY_INTERVAL_MS = 50;
 
 /** Writes that are in the log and not yet answered, by index. */
@@ -22,8 +21,8 @@ export class PendingWrites {
     for (const proposal of appended.proposals) {
       proposal.term = appended.term;
       proposal.index = index;
-      // A write is already pending here if this server lost the entry after an earlier term as leader. Another server
-      // may still hold that entry and commit it, so its outcome is unknown (C1).
+      // A write may still be pending at this index from an earlier term, in which this server led and then lost the
+      // entry. Another server may still hold that entry and commit it, so the outcome is unknown (C1).
       const replaced = this.#byIndex.get(index);
       replaced?.refused(OUTCOME_UNKNOWN);
       this.#byIndex.set(index, proposal);
@@ -31,7 +30,7 @@ export class PendingWrites {
     }
   }
 
-  /** Answers the write at `index`. If the terms differ, another leader's entry replaced it and it had no effect. */
+  /** Answers the write at `index`. If the terms differ, another leader overwrote the entry and the write is lost. */
   applied(
     index: LogIndex,
     term: Term,
