@@ -1,15 +1,15 @@
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 
-/** The state machine that writes a store from its log. */
+/** The Raft group's state machine, which applies log entries to the store. */
 export interface AttachedGroup {
   /**
-   * Returns the group's small state as of the last applied entry, even if more entries are applied before the last
-   * slice is read. The returned bytes must not change. The store calls this in the event-loop turn in which it samples
-   * a checkpoint, and always reads every slice.
+   * Returns the state other than keys, such as leases and sessions, as of the last applied entry. The slices must show
+   * that moment even if more entries are applied while they are read, and their bytes must not change. The store calls
+   * this method when it samples a checkpoint, and always reads every slice.
    */
   smallState(): SmallStateSlices;
   /** Called when an entry takes effect, with the net change in the number of keys attached to `lease`. */
   leaseKeys?(lease: number, change: number): void;
-  /** Returns the lease's key count, or null if it is not tracked. The store checks its lease index against it (S13). */
+  /** Returns the lease's key count, or null if it is not tracked. The store uses it to detect lost records (S13). */
   keysOfLease?(lease: number): number | null;
 }

@@ -31,19 +31,19 @@ export interface BatchTarget {
 }
 
 const NOTHING = Buffer.alloc(0);
-/** Larger entries are not reported to the listener, which must read them from the store in small steps (C5). */
+/** An entry with more changes is left out of `takeChanges`. The listener reads it from the store in steps (C5). */
 const NOTED_CHANGES_MAX = 4_096;
 
 /**
  * Applies log entries to the store. Each operation takes effect in memory immediately, so an entry sees the effects of
- * earlier entries, and its changes go straight into the write queue's current LevelDB batch. A batch cannot be aborted:
- * it is either handed over or the store fails (F4).
+ * earlier entries. The changes also go straight into the write queue, so a batch cannot be aborted. If the caller
+ * cannot complete a batch, the store must fail (F4).
  *
- * The caller must not await anything between beginning a batch and handing it over, except `Store.writeAhead`.
+ * Between beginning a batch and handing it over, the caller may await only `Store.writeAhead`.
  */
 export class MutationBatch {
   readonly #target: BatchTarget;
-  /** The store's position, or a private copy of it while changes are being written ahead. */
+  /** The store's position, or a private copy of it between `writeAhead` and `beginEntry`. */
   #position: BatchTarget["position"];
   /** The net change in each lease's key count from the changes written ahead. */
   readonly #leaseKeys = new Map<number, number>();
@@ -58,8 +58,8 @@ export class MutationBatch {
   }
 
   /**
-   * Starts writing the next entry's changes ahead, which may take many event-loop turns (C5). Readers ignore revisions
-   * above the store's, so the changes stay invisible until `beginEntry`.
+   * Lets the caller write the next entry's changes over many event-loop turns, before the entry begins (C5). The
+   * changes stay invisible until `beginEntry`, because readers ignore revisions above the store's current revision.
    */
   writeAhead(): void {
     this.#position = { ...this.#target.position };
@@ -91,7 +91,7 @@ export class MutationBatch {
     return this.#target.position.revision;
   }
 
-  /** Reads a key, including this batch's changes. Key and value are copies, so a session may keep them. */
+  /** Reads a key, including this batch's changes. The returned key and value are copies. */
   get(key: Uint8Array): KeyValue | null {
     const bytes = asBuffer(key);
     const latest = this.#target.latest.get(bytes);
@@ -117,15 +117,15 @@ export class MutationBatch {
   }
 
   /**
-   * Like `putPlaced` without a lease, for a key that `Store.isBlank` found blank and that was not written since. For a
-   * numbered key, such as a stream chunk, it skips the lookup and the index.
+   * A faster `putPlaced` for a new key without a lease. `Store.isBlank` must have shown that the key has no record, and
+   * the key must not have been written since. Numbered keys, such as stream chunks, skip the lookup and the key index.
    */
   putNew(put: PlacedPut): number {
     this.#target.latest.lookUpNew(put);
     return this.#change(put, true, 0);
   }
 
-  /** Deletes a key. Returns false, without using a revision, if the key is absent or `ifLease` rejects its lease. */
+  /** Deletes a key. Does nothing and returns false if the key is absent or `ifLease` returns false for its lease. */
   delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
     const deleted = placed(key, NOTHING);
     const { latest } = this.#target;
@@ -149,7 +149,6 @@ export class MutationBatch {
     position.floor = floor;
   }
 
-  /** Sets whether `takeChanges` reports this batch's changes. */
   noteChanges(noted: boolean): void {
     this.#notedFrom = noted ? this.revision : null;
   }
@@ -207,7 +206,8 @@ export class MutationBatch {
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
     const { last } = memtables.appended;
-    // A replaced deletion does not count as superseded, because the collector removes deletions separately.
+    // If the previous version is a deletion, it is not listed as superseded. The collector removes deletions
+    // separately.
     const superseded = versionBefore > 0 ? revisionBefore : 0;
     queue.change(last, position.revision, this.#sub, isPut ? superseded : UNNOTED);
     this.#sub += 1;

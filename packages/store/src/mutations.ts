@@ -10,7 +10,7 @@ export type Mutation =
   | { readonly kind: "delete"; readonly key: Uint8Array }
   | { readonly kind: "setState"; readonly name: string; readonly value: Uint8Array };
 
-/** Applies a direct write at exactly one revision. Only the last mutation of each key is kept (S13). */
+/** Applies a write that bypasses the log. It uses exactly one revision, and each key's last mutation wins (S13). */
 export function mutate(
   batch: MutationBatch,
   state: Map<string, Uint8Array>,

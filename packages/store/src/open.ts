@@ -20,15 +20,14 @@ export interface OpenedStore {
   readonly parts: StoreParts;
   readonly checkpoint: Checkpoint | null;
   readonly generation: number;
-  /** The directories of replaced generations, which `OldGenerations` removes. */
+  /** The directories of replaced databases, which `OldGenerations` removes. */
   readonly old: readonly string[];
-  /** The number of changes that the rollback undid. */
   readonly undoneChanges: number;
 }
 
 /**
- * Opens the generation named in the checkpoint file and rolls it back to the checkpoint (S3). If there is no checkpoint
- * file, any existing data is discarded and an empty store is created.
+ * Opens the database that the checkpoint file names, and rolls it back to the checkpoint (S3). Each database has a
+ * generation number. Without a checkpoint file, any existing data is discarded and an empty store is created.
  */
 export async function openAtCheckpoint(
   directory: string,
@@ -39,24 +38,24 @@ export async function openAtCheckpoint(
   await fileSystem.makeDirectory(directory);
   let checkpoint = await readCheckpoint(fileSystem, directory);
   // If the previous process was killed right after renaming the checkpoint, the rename may not be durable yet. New
-  // records depend on that checkpoint, so a power loss must not bring the old one back (W11).
+  // records will depend on this checkpoint, so a power loss must not bring the previous checkpoint back (W11).
   await fileSystem.syncDirectory(directory);
   if (checkpoint !== null) {
     const format = await readFormat(fileSystem, directory);
     if (format < CHECKPOINT_FORMAT)
       checkpoint = await upgradeFormat({ directory, checkpoint, format, options, disk });
   }
-  // An incoming snapshot is kept. `settleSnapshot` decides from the log whether to install it (S10).
+  // A received snapshot is kept. `settleSnapshot` later checks the log to decide whether to install it (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
   const found = await generationsIn(directory, fileSystem);
-  // A new store never reuses a discarded number, since a power loss could bring the removed files back.
+  // A new store gets an unused generation number, because a power loss could bring the discarded files back.
   const generation = checkpoint?.generation ?? Math.max(0, ...found) + 1;
   const old: string[] = [];
   for (const other of found) {
     if (other === generation || other === incoming?.generation) continue;
     const unused = databasePath(directory, other);
-    // Older generations may be large, so they are removed in the background. Newer ones are unfinished and must be
-    // removed now, because their numbers may be reused.
+    // Older generations may be large, so they are removed in the background. Newer generations are unfinished copies.
+    // They must be removed now, because their numbers may be reused.
     if (checkpoint !== null && other < generation) old.push(unused);
     else await fileSystem.remove(unused);
   }
@@ -65,15 +64,15 @@ export async function openAtCheckpoint(
   const location = databasePath(directory, generation);
   const database = await disk.openDatabase(location, { ...options, create: checkpoint === null });
   try {
-    // LevelDB renames and creates files when it opens, but syncs its directory only for tables (S1).
+    // LevelDB renames and creates files when it opens, but does not sync its directory afterwards (S1).
     await fileSystem.syncDirectory(location);
     const parts = storeParts(database, checkpoint, options);
     const undoneChanges =
       checkpoint === null ? 0 : await returnToCheckpoint({ ...options, ...parts, checkpoint });
     if (checkpoint !== null) {
-      // Replaying the log rewrites the keys that the rollback deleted. LevelDB may find a tombstone before a newer
-      // record if they are in different tables of one level, so the tombstones are compacted away first. This is needed
-      // even if nothing was undone, because an earlier rollback may have been killed before this step.
+      // The log replay will write the same keys that the rollback deleted. LevelDB can let an old tombstone hide a
+      // newer record that is in another table of the same level, so the tombstones are compacted away first. This step
+      // runs even if nothing was undone, because an earlier rollback may have been killed just before it.
       const { gte, lt } = changesAfter(checkpoint.revision);
       await database.mergeChanges(gte, lt);
     }

@@ -21,15 +21,14 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly unwrittenBytesMax: number;
   /** The memtable is flushed at this size, including overhead. Writes stall at twice this size. */
   readonly memtableBytesMax: number;
-  /** Larger values are stored only in the change record, and not also with the latest version. */
+  /** A value up to this size is stored with the key's latest version as well as in the history. */
   readonly inlineValueBytesMax: number;
-  /** A merge triggered by scans inlines values up to this size. Larger values cost more to copy than to look up. */
+  /** When scans trigger a merge of the tables, values up to this size are copied into the tables. */
   readonly scanValueBytesMax: number;
-  /** See `DatabaseOptions.scanStepsPerEntry`. */
   readonly scanStepsPerEntry: number;
-  /** The maximum number of records that the collector removes per batch. A window has 256 times as many revisions. */
+  /** The maximum number of records that the garbage collector removes per batch. */
   readonly collectedPerStep: number;
-  /** Called once when the store fails. A background write can fail with no caller to report it to (S9). */
+  /** Called once when the store fails. This also reports failures of background writes, which have no caller (S9). */
   readonly onFailure: (error: StoreFailedError) => void;
   /** Called once when the store detects corruption (S14). If it is not set, `onFailure` is called instead. */
   readonly onDamage?: (error: StoreCorruptError) => void;
@@ -39,10 +38,9 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly onOpening: (records: number) => void;
 }
 
-/** These options are optional, so that complete options objects written for earlier releases still type-check. */
+/** These options must stay optional, so that programs written for earlier releases still type-check. */
 type LaterOption = "memtableBytesMax" | "scanValueBytesMax" | "scanStepsPerEntry";
 
-/** The options that callers pass to the store. */
 export interface StoreOptions
   extends Omit<ResolvedOptions, LaterOption>, Partial<Pick<ResolvedOptions, LaterOption>> {
   /** @deprecated Use `memtableBytesMax`, which wins if both are given. */

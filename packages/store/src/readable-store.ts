@@ -50,7 +50,7 @@ export interface StateHash {
   readonly revision: number;
   /** The hash of the contents at `revision`. */
   readonly contents: string;
-  /** The hash of the small state and the compaction floor at `appliedIndex`. */
+  /** The hash of the compaction floor and of the state other than keys, such as leases, at `appliedIndex`. */
   readonly state: string;
   /** The hash of all other fields. */
   readonly hash: string;
@@ -70,7 +70,6 @@ export interface HeldRevision {
   release(): void;
 }
 
-/** The components that reads and writes share. */
 export interface StoreParts {
   readonly database: Database;
   readonly queue: WriteQueue;
@@ -117,19 +116,15 @@ export abstract class ReadableStore {
     this.parts = parts;
   }
 
-  /** Throws if the store is closed or has failed. */
   protected abstract assertServing(): void;
 
-  /**
-   * Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. The name is part
-   * of the released interface.
-   */
+  /** Fails the store if a read error indicates corruption (S14). Returns the error to throw to the reader. */
   protected abstract noticed(error: unknown): unknown;
 
-  /** Returns the group's key count for a lease, or null if the group does not track it. */
+  /** Returns the state machine's key count for a lease, or null if the count is not tracked. */
   protected abstract countedKeys(lease: number): number | null;
 
-  /** Returns the current small state. It is called between batches, and all slices are always read. */
+  /** Returns the current state other than keys. It is called between batches, and all slices are always read. */
   protected abstract sampleState(): SmallStateSlices;
 
   /** The current revision. As in etcd, it counts the transactions that changed a key. It is 0 in an empty store. */
@@ -187,9 +182,9 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Reads a range at the current revision for the next log entry. The versions found (and their values, if
-   * `needsValues`) stay in memory until that entry is handed over, so that applying it does not read the disk (C5). No
-   * entry may be applied until this resolves.
+   * Reads a range at the current revision on behalf of the next log entry. The versions found stay in memory until that
+   * entry has been applied, so that applying it does not read the disk (C5). With `needsValues`, their values stay in
+   * memory too. No entry may be applied until this resolves.
    */
   async rangeForEntry(query: Omit<RangeQuery, "revision">, needsValues = false): Promise<RangeList> {
     this.assertServing();
@@ -201,8 +196,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Returns true if the store has no record of any key in the range, not even a deletion. Replicas may disagree,
-   * because each garbage-collects at its own pace.
+   * Returns true if the store has no record of any key in the range, not even a deletion. The result may differ between
+   * replicas, because each replica garbage-collects at its own pace.
    */
   async isBlank(range: KeyRange): Promise<boolean> {
     return this.#reading(this.#readable(undefined), () => isBlank(this.parts, range));
@@ -236,8 +231,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Lists the changes of complete revisions, starting at `fromRevision`. The list has at least one revision if any
-   * exists. The caller continues at `nextRevision`.
+   * Lists the changes of whole revisions from `fromRevision` on. The limits never reduce the list to less than one
+   * revision. The caller continues at `nextRevision`.
    * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
   async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
@@ -304,8 +299,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Hashes part of the contents at a revision, at the caller's pace and without caching. The revision stays pinned
-   * until the hash is done, so small parts are better.
+   * Hashes part of the contents at a revision, pausing as `pace` dictates. The revision cannot be garbage-collected
+   * until the hash is done, so prefer small parts.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
   async hashSlowly(asked: number, part: KeysPart, pace: Pace): Promise<HashedPart> {
@@ -313,7 +308,7 @@ export abstract class ReadableStore {
     return this.#reading(revision, () => hashContents(this.parts, revision, part, pace));
   }
 
-  /** Hashes the contents, small state and floor at one applied index, so that replicas can be compared. */
+  /** Hashes the whole replicated state at one applied index, so that replicas can be compared. */
   async hashState(): Promise<StateHash> {
     this.assertServing();
     const position = { ...this.parts.position };
@@ -346,7 +341,7 @@ export abstract class ReadableStore {
     }
   }
 
-  /** Detects lost lease marks by comparing their number with the group's key count (S13). */
+  /** Throws if the lease index has fewer keys for the lease than the state machine counted (S13). */
   #expectMarks(lease: number, counted: number | null, found: number): void {
     if (counted === null || found >= counted) return;
     const expected = `the marks of ${counted} keys of lease ${lease}`;
@@ -366,7 +361,7 @@ export abstract class ReadableStore {
     try {
       return await this.parts.pins.during(revision, read);
     } catch (error) {
-      // If the store was closed or failed during the read, that is the more useful error.
+      // If the store was closed or failed during the read, report that instead of the read's own error.
       this.assertServing();
       throw this.noticed(error);
     }

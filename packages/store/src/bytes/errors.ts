@@ -1,6 +1,6 @@
 import { types } from "node:util";
 
-/** The base class of errors that are expected in operation. Callers match on `code`, never on the message. */
+/** The base class of the store's runtime errors. Callers match on `code`, never on the message. */
 export class StoreError extends Error {
   override readonly name: string = "StoreError";
   readonly code: string;
@@ -49,13 +49,12 @@ export function missingChange(
   return new StoreCorruptError(location, expected, found, scope);
 }
 
-/** Returns the error for a key that has a lease but is missing from the lease index. */
 export function missingMark(location: string, key: Uint8Array, lease: number): StoreCorruptError {
   const expected = `the mark of lease ${lease} on the key ${shownKey(key)}`;
   return new StoreCorruptError(location, expected, "none", { keys: [Buffer.from(key)] });
 }
 
-/** Returns the error for a latest version that the rollback missed because its change record was lost (S13). */
+/** Returns the error for a version that should have been rolled back, but whose change record was lost (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
   return missingChange(location, key, revision, "only a latest version that the rollback missed");
 }
@@ -98,7 +97,7 @@ export class StoreClosedError extends StoreError {
   }
 }
 
-/** A direct write was rejected because it would bypass the group's log and make the replicas diverge (S6). */
+/** A direct write was rejected because it would bypass the Raft log and make the replicas diverge (S6). */
 export class GroupAttachedError extends StoreError {
   override readonly name = "GroupAttachedError";
 
@@ -152,7 +151,7 @@ export function invariant(holds: boolean, what: string): asserts holds {
   if (!holds) throw new InvariantViolation(what);
 }
 
-/** Also recognizes errors from Node.js and LevelDB under Jest, whose separate VM context breaks `instanceof`. */
+/** Unlike `instanceof`, this also recognizes errors from Node.js and LevelDB inside Jest's VM context. */
 export function isError(error: unknown): error is Error {
   return error instanceof Error || types.isNativeError(error);
 }

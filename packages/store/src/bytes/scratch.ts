@@ -1,13 +1,13 @@
 const SCRATCH_BYTES = 256;
 
 /**
- * A reusable buffer for callers that copy its contents immediately. It caches the last view, because the next length is
- * usually the same and creating a view costs more than copying a key.
+ * A reusable buffer for callers that copy its contents immediately. The last view is cached, because the next caller
+ * usually needs the same length, and creating a view costs more than copying a key.
  */
 export class Scratch {
   #bytes = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
   view: Buffer = this.#bytes;
-  /** The buffer behind `view`. Reading `view.buffer` would be slower than creating a new view. */
+  /** The buffer behind `view`. It is kept here because reading `view.buffer` is slow. */
   #viewed: Buffer = this.#bytes;
 
   take(length: number): Buffer {

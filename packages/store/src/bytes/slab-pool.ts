@@ -11,8 +11,8 @@ export interface Slab {
 }
 
 /**
- * Recycles slabs by reference counting. Slabs live long enough to reach V8's old space, so leaving them to the garbage
- * collector would trigger a full collection for every 64 MiB.
+ * Recycles slabs by reference counting. Slabs live long enough to reach V8's old space, so without the pool, V8 would
+ * run a full garbage collection for every 64 MiB of slabs allocated.
  */
 export class SlabPool {
   readonly #spareBytesMax: number;
@@ -33,7 +33,6 @@ export class SlabPool {
     return spare;
   }
 
-  /** Drops one reference to the slab. */
   release(slab: Slab): void {
     slab.holders -= 1;
     const size = slab.bytes.length;
@@ -53,7 +52,6 @@ export class SlabPool {
     return spare;
   }
 
-  /** Drops spares of other sizes until the pool has room for a slab of `size`. */
   #dropOthers(size: number): void {
     const keptMax = this.#spareBytesMax - size;
     for (const [other, spares] of this.#spares) {

@@ -11,8 +11,8 @@ const CHECKSUM_BYTES = 4;
 const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
 
 /**
- * Wraps LevelDB and appends a CRC-32 of key and value to each value (S11). LevelDB has its own checksums, but the
- * Node.js binding cannot enable their verification, and compaction rewrites corrupt data with valid checksums.
+ * Wraps LevelDB and appends a CRC-32 of key and value to each value (S11). LevelDB's own checksums are not enough: the
+ * Node.js binding cannot enable their verification, and a compaction gives corrupt data new, valid checksums.
  *
  * A checksum cannot reveal a missing record. Readers detect that case themselves (S13).
  */
@@ -97,7 +97,7 @@ class SealingBatch implements DatabaseBatch {
   put(key: Buffer, value: Buffer): void {
     const end = key.length + value.length;
     const bytes = end + CHECKSUM_BYTES <= SEALING.length ? SEALING : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
-    // A call to `crc32` costs more than copying the key, so key and value are checksummed in one call.
+    // One more call to `crc32` would cost more than copying the key, so key and value are joined first.
     copyBytes(key, 0, key.length, bytes, 0);
     bytes.set(value, key.length);
     writeUint32(bytes, end, crc32(bytes.subarray(0, end)));

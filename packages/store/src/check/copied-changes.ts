@@ -6,8 +6,9 @@ import { EmptyRevisions } from "./empty-revisions.js";
 const HEADER = new RecordHeader();
 
 /**
- * Writes the changes of a snapshot or an older format and sets their `FOLLOWED` flags, which those sources lack (S13).
- * Changes arrive in key order, so the change with the highest `sub` is held back until its revision is complete.
+ * Copies changes from a snapshot or from a store of an older format. Those sources lack the `FOLLOWED` flag, which
+ * every change except the last of its revision must have (S13). The changes of a revision arrive in key order, so the
+ * change with the highest `sub` so far is held back until the revision is complete.
  */
 export class CopiedChanges {
   readonly #empty = new EmptyRevisions();
@@ -16,13 +17,13 @@ export class CopiedChanges {
   readonly #last: number;
   #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
-  /** Takes the source's position. Revisions missing up to `floor` were garbage-collected, not empty. */
+  /** Takes the source's position. A missing revision at or below `floor` counts as garbage-collected, not as empty. */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
     this.#reached = floor;
     this.#last = revision;
   }
 
-  /** Adds the next unpacked change. Its bytes must not be modified until `pause` or `end` is called. */
+  /** Adds the next change that is not in a pack. Its bytes must not change until `pause` or `end` is called. */
   add(batch: DatabaseBatch, key: Buffer, record: Buffer): void {
     const revision = revisionOfChange(key);
     this.passed(revision);
@@ -37,7 +38,7 @@ export class CopiedChanges {
     this.#held = { key, record, revision, sub };
   }
 
-  /** Records that a revision has a change. The caller must call this for packed changes. */
+  /** Records that a revision has a change. Call it for each change in a pack, since those do not go through `add`. */
   passed(revision: number): void {
     if (revision <= this.#reached || revision > this.#last) return;
     this.#empty.add(this.#reached + 1, revision - 1);
@@ -57,7 +58,7 @@ export class CopiedChanges {
     this.#held = null;
   }
 
-  /** Returns the empty revisions after all changes were added. `revision` may have been raised by a restore. */
+  /** Returns the empty revisions. Call it last. After a restore, `revision` may be above the source's revision. */
   emptyUpTo(revision: number): EmptyRevisions {
     this.#empty.add(this.#reached + 1, revision);
     this.#reached = revision;

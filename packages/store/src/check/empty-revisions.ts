@@ -2,8 +2,8 @@
 export type RevisionSpan = readonly [first: number, last: number];
 
 /**
- * The revisions that have no change, because a direct write changed no key or the revision was raised past them. Every
- * other revision above the compaction floor has at least one change (S13).
+ * The revisions that have no change. They arise when a write changes no key but uses a revision, or when the revision
+ * is raised by more than one. Every other revision above the compaction floor has at least one change (S13).
  */
 export class EmptyRevisions {
   /** The spans are in ascending order and are never adjacent. */
@@ -21,7 +21,7 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
-  /** Removes the most recently added revision, which turned out to have a change. */
+  /** Removes the most recently added revision. */
   dropLast(): void {
     const [first, last] = this.#spans.pop() ?? [0, 0];
     this.add(first, last - 1);

@@ -23,10 +23,10 @@ export interface LevelBlock {
 }
 
 /**
- * Verifies LevelDB's own checksums in every table of the closed store in `directory`. It does not use LevelDB, because
- * corruption can make LevelDB crash the process with a failed assertion or SIGBUS.
+ * Verifies LevelDB's own checksums in every table of the closed store in `directory`. The files are parsed here,
+ * because corruption can make LevelDB crash the process with a failed assertion or SIGBUS.
  * @param onBlocks receives the number of blocks verified since its last call.
- * @throws {StoreCorruptError} names the file and the offset.
+ * @throws {StoreCorruptError} a table is corrupt. The error names the file and the offset.
  */
 export async function verifyStoreFiles(
   directory: string,
@@ -48,8 +48,8 @@ export async function verifyLevelFiles(location: string, onBlocks: (blocks: numb
 }
 
 /**
- * Verifies a LevelDB table (doc/table_format.md) and lists its blocks. Blocks listed in a compressed index are skipped.
- * Compression is off by default.
+ * Verifies a LevelDB table (doc/table_format.md) and lists its blocks. A compressed index cannot be parsed here, so the
+ * blocks that it lists are skipped. Compression is off by default.
  * @throws {StoreCorruptError} a checksum does not match.
  */
 export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {

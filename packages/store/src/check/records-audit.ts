@@ -7,9 +7,9 @@ import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
 
 /**
- * Receives all records of a store in key order and detects missing records (S13). Changes above the compaction floor
- * are counted. Older changes and lease marks are checked when a later record refers to them, which is either the key's
- * next change or its latest version.
+ * Receives all records of a store in key order and detects missing records (S13). Above the compaction floor, it counts
+ * the changes of each revision. It also remembers the older changes and the lease index records. When a later record
+ * refers to one of them, the audit checks that it was seen.
  */
 export class RecordsAudit {
   readonly #position: Position;
@@ -45,7 +45,7 @@ export class RecordsAudit {
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
-    // Version 1 has no predecessor or follows a deletion, which may have been garbage-collected (S4).
+    // The predecessor of version 1, if any, is a deletion that may have been garbage-collected (S4).
     if (version !== 1) this.#expectChange(key, previous);
   }
 

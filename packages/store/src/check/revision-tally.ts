@@ -9,12 +9,11 @@ export interface TallySource {
 }
 
 /**
- * Counts the changes that a reader gets from LevelDB, to detect missing ones (S13). Only the last change of a revision
- * lacks the `FOLLOWED` flag, and its `sub` gives the expected count.
+ * Counts the changes that a reader gets from LevelDB, to detect missing ones (S13). The last change of a revision is
+ * the one without the `FOLLOWED` flag. The revision must have that change's `sub` + 1 changes.
  */
 export class RevisionTally {
   readonly #source: TallySource;
-  /** The revision being counted. */
   #revision: number;
   #found = 0;
   /** The expected count, or null until the revision's last change has been seen. */
@@ -55,7 +54,7 @@ export class RevisionTally {
 
   #missing(revisions: { from: number; to: number }, expected: string, found: string): Error {
     const { database, floor } = this.#source;
-    // Earlier releases also garbage-collected the deletions at the floor revision itself.
+    // A gap at the floor is not corruption, because earlier releases garbage-collected the deletions at that revision.
     if (revisions.from <= floor) return new CompactedError(revisions.from, floor);
     return new StoreCorruptError(database.location, expected, found, { revisions });
   }

@@ -9,11 +9,11 @@ import { shortParts } from "./small-state.js";
 import { nextTurn } from "../bytes/turns.js";
 
 /**
- * The format of the checkpoint file and the records. Format 1 kept everything in one LevelDB, and format 2 kept the
- * latest versions in a second LevelDB. Format 3 introduced sorted tables, 4 packs, 5 pack notes and 6 checksums.
+ * The version of the storage format. Format 1 kept everything in one LevelDB, and format 2 moved the latest versions to
+ * a second LevelDB. Later formats added sorted tables (3), packs (4), pack notes (5) and record checksums (6).
  */
 export const CHECKPOINT_FORMAT = 6;
-/** The head of a snapshot is a checkpoint file of format 1, whatever the format of the store. */
+/** A snapshot begins with a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
 const HEAD_OF_ANY_LENGTH = /^raftkv-checkpoint (\d+) /;
@@ -50,7 +50,6 @@ export function checkpointPath(directory: string): string {
   return join(directory, "checkpoint");
 }
 
-/** Returns the path at which a checkpoint is written before it is renamed into place. */
 export function temporaryPath(directory: string): string {
   return join(directory, "checkpoint.tmp");
 }
@@ -74,7 +73,7 @@ export async function readCheckpointAt(fileSystem: FileSystem, path: string): Pr
   return bytes === null ? null : decodeCheckpoint(bytes, path);
 }
 
-/** Returns a corruption error instead of throwing it, since a snapshot may replace a corrupt store (S14). */
+/** Returns a corruption error instead of throwing it, so that the caller can go on to replace the store (S14). */
 export async function readCheckpointOrDamage(
   fileSystem: FileSystem,
   path: string,
@@ -87,13 +86,13 @@ export async function readCheckpointOrDamage(
   }
 }
 
-/** Reads the checkpoint of a store that need not be open. Returns null if it is missing or corrupt. */
+/** Reads a store's checkpoint without opening the store. Returns null if the checkpoint is missing or corrupt. */
 export async function peekCheckpoint(directory: string): Promise<Checkpoint | null> {
   const found = await readCheckpointOrDamage(nodeFileSystem, checkpointPath(directory));
   return found instanceof StoreCorruptError ? null : found;
 }
 
-/** Returns the format of the checkpoint file, which the caller must already have read successfully. */
+/** Returns the format of the checkpoint file. The caller must already have validated the file. */
 export async function readFormat(fileSystem: FileSystem, directory: string): Promise<number> {
   const bytes = await fileSystem.readFile(checkpointPath(directory));
   const head = HEAD_OF_ANY_LENGTH.exec(bytes?.toString("latin1", 0, HEAD_BYTES_MAX) ?? "");
@@ -164,7 +163,6 @@ export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOI
   return bytes;
 }
 
-/** `formatMax` is the newest format to accept. */
 export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKPOINT_FORMAT): Checkpoint {
   const headEnd = bytes.subarray(0, HEAD_BYTES_MAX).indexOf(NEWLINE);
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(headEnd, 0)));
@@ -175,7 +173,7 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
   const format = Number(head[1]);
   if (format < 1) throw new StoreCorruptError(path, "a format of at least 1", `${format}`);
   const body = bytes.subarray(headEnd + 1);
-  // The checksum covers the format number, which distinguishes a flipped bit from a newer format.
+  // A flipped bit can make the current format look like another. The checksum then matches only the current format.
   const isFlipped =
     format === (CHECKPOINT_FORMAT ^ 1) &&
     crc32(body, crcOfFormat(CHECKPOINT_FORMAT)) === parseInt(head[2] ?? "", 16);

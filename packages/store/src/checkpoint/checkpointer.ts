@@ -19,7 +19,7 @@ export interface CheckpointSource {
   readonly sample: () => Omit<Checkpoint, "generation" | "state">;
   /** Returns the small state. It is called in the same event-loop turn as `sample`, so the two are consistent. */
   readonly state: () => SmallStateSlices;
-  /** The revisions that a crash could roll back to. Each write records the revision its key had at both. */
+  /** The revisions of the durable checkpoint and of the one being written. A crash may roll back to either. */
   readonly marks: { recorded: number; pending: number | null };
   readonly onFailure: (error: Error) => void;
 }
@@ -65,7 +65,7 @@ export class Checkpointer {
       const sampled = await flusher.flush(() => {
         const position = this.#source.sample();
         if (this.#recorded !== null && isSame(this.#recorded, position)) return null;
-        // A crash may now roll back to either checkpoint, so writes must record their bases for both (S3).
+        // A crash may now roll back to the old or the new checkpoint, so writes must store undo data for both (S3).
         marks.pending = position.revision;
         return this.#orFail(() => this.sample());
       });
@@ -74,7 +74,7 @@ export class Checkpointer {
         return this.#recorded;
       }
       sample = sampled;
-      // The checkpoint must not get ahead of the node's log, whose unsynced entries a power loss could drop (S2).
+      // A power loss can drop unsynced log entries, and the checkpoint must never be ahead of the log (S2).
       await whenDurable(sample.index);
       await this.#orFail(() => writeCheckpoint(fileSystem, directory, sample));
     } finally {
@@ -85,7 +85,7 @@ export class Checkpointer {
     return sample;
   }
 
-  /** Fails the store if `step` fails, because it is then unknown which checkpoint is on disk (S9). */
+  /** Fails the store if `step` fails, because either checkpoint could then be on disk (S9). */
   async #orFail<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();
@@ -98,8 +98,8 @@ export class Checkpointer {
 }
 
 /**
- * Returns true if nothing was applied or garbage-collected since `recorded`. An entry without changes advances only the
- * index, and a direct write advances only the revision.
+ * Returns true if nothing was applied or garbage-collected since `recorded`. Both index and revision are compared,
+ * because an entry without changes advances only the index, and a direct write advances only the revision.
  */
 function isSame(recorded: Checkpoint, sample: Position & { readonly collected: number }): boolean {
   return (

@@ -5,7 +5,6 @@ import type { FlushSource } from "./flush.js";
 const NOTHING_ELSE = Promise.resolve();
 
 export interface FlusherSource extends FlushSource {
-  /** An active memtable beyond this size is flushed without waiting for a checkpoint. */
   readonly memtableBytesMax: number;
   readonly onFailure: (error: Error) => void;
 }
@@ -22,9 +21,9 @@ export class Flusher {
   }
 
   /**
-   * Queues a flush of the active memtable and returns the result of `begin`. `begin` is called in the event-loop turn
-   * in which the memtable becomes immutable, and may return null to skip the flush. Any error fails the store, because
-   * the state of the disk is then unknown (S9).
+   * Queues a flush of the active memtable and returns the result of `begin`. That callback runs just before the
+   * memtable becomes immutable, and may return null to skip the flush. Any error fails the store, because the state of
+   * the disk is then unknown (S9).
    */
   flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const flushed = this.#last.then(() => this.#flush(begin));
@@ -33,8 +32,8 @@ export class Flusher {
   }
 
   /**
-   * Starts a flush if the active memtable is full. The store calls this after every batch. Returns null if the caller
-   * may continue, or a promise that resolves when memory is available and rejects if the store fails.
+   * Starts a flush if the active memtable is full. The store calls this after every batch. Returns null if writes may
+   * continue. Otherwise returns a promise that resolves when the flush has freed memory.
    */
   relieve(): Promise<void> | null {
     const { memtables, memtableBytesMax } = this.#source;

@@ -17,7 +17,7 @@ import { nextTurn } from "../bytes/turns.js";
 import { baseAt, isDeletion } from "../record/version.js";
 import type { Version } from "../record/version.js";
 
-/** The approximate number of changes undone per batch. In larger batches, more keys share a table block. */
+/** The approximate number of changes undone per batch. Larger batches let more lookups share one table read. */
 const CHANGES_PER_BATCH = 16_384;
 /** Limits a batch's memory use, since each key is copied several times. */
 const KEY_BYTES_PER_BATCH = 8 * 1024 * 1024;
@@ -30,27 +30,24 @@ export interface ReturnSource {
   readonly database: Database;
   readonly checkpoint: Checkpoint;
   readonly inlineValueBytesMax: number;
-  /** See `StoreOptions`. */
   readonly onOpening: (records: number) => void;
-  /** The cache to warm with the restored keys, since replaying the log will change them again. */
+  /** The restored keys are added to this cache, because the log replay is about to change them again. */
   readonly latest: LatestVersions;
 }
 
 /**
  * Rolls LevelDB and the sorted tables back to a checkpoint (S3). Returns the number of changes undone.
  *
- * After a crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). Each batch contains
- * change records together with their updates to the lease index, and each change records its key's base, which is the
- * revision the key had at the checkpoint. A latest version is written only after its change is durable (see
+ * After a crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). A change record and its
+ * update to the lease index are always in the same batch. Each change also stores its base, which is the revision that
+ * its key had at the checkpoint. A latest version reaches the tables only after its change is durable (see
  * `flushMemtable`). Two invariants follow:
  *   1. If a key's latest version differs from the checkpoint, a surviving change identifies the version to restore.
  *   2. If the lease index differs from the checkpoint for a key, the change that caused the difference survives.
  *
- * Usually the tables' manifest shows that they are no newer than the checkpoint, and they are left untouched.
- *
- * Each rollback batch deletes changes and restores the lease index for their keys, after the keys' latest versions were
- * durably restored. The invariants therefore hold even if any of these batches, or of those written by the log replay,
- * are lost. No flush is needed between batches, and an interrupted rollback simply starts again.
+ * The rollback preserves both invariants. It first restores a group of latest versions durably. It then deletes their
+ * changes and restores their lease index records in one batch. Losing such a batch is harmless, so the batches are not
+ * synced, and an interrupted rollback simply starts again.
  */
 export async function returnToCheckpoint(source: ReturnSource): Promise<number> {
   const { database, checkpoint, latest } = source;
@@ -90,8 +87,8 @@ interface UndoneChanges {
 }
 
 /**
- * Adds deletions of the next changes and their lease marks to `batch`. Returns null if no changes are left. A pack
- * never spans a checkpoint, so it is deleted as a whole.
+ * Adds to `batch` the removal of the next changes and of their lease index records. Returns null if no changes are
+ * left. A pack (a record with several changes) never spans a checkpoint, so it can be deleted whole.
  */
 async function undoChanges(
   iterator: DatabaseIterator,
@@ -140,7 +137,7 @@ async function findBases(
       const revision = bases.get(name) ?? 0;
       const base = record === undefined ? null : decodeRecord(name, record, database.location);
       if (base?.modRevision === revision) onBase(base, key);
-      // A missing record is valid only if it was a deletion that has since been garbage-collected.
+      // The record may be absent only if it was a deletion that has since been garbage-collected.
       else if (base !== null || revision > checkpoint.floor || alive.has(name))
         throw new StoreCorruptError(
           database.location,
@@ -152,7 +149,7 @@ async function findBases(
   }
 }
 
-/** Like `findBases`, for tables that may hold newer versions. It overwrites those with the checkpoint's versions. */
+/** Like `findBases`, but the tables may hold versions newer than the checkpoint, and those are overwritten. */
 async function restoreBases(
   { bases, alive }: UndoneChanges,
   { database, checkpoint, inlineValueBytesMax, onOpening }: ReturnSource,
@@ -178,7 +175,7 @@ async function restoreBases(
   await latest.write({ sync: true });
 }
 
-/** Returns true if the key's latest version is a put at `revision`, whose change record must then exist (S13). */
+/** Returns true if the key's latest version is a put at `revision`. Such a put must have a change record (S13). */
 function isLatestAlive(database: Database, key: Buffer, revision: number): boolean {
   const record = database.getSync(latestKey(key));
   if (record === undefined) return false;
@@ -187,8 +184,8 @@ function isLatestAlive(database: Database, key: Buffer, revision: number): boole
 }
 
 /**
- * Returns the key's version at `revision`, or null if it had none. A deletion at or below the floor counts as no
- * version and may have been garbage-collected. The collector keeps everything else that a rollback needs (S4).
+ * Returns the key's version at `revision`, or null if it had none. A deletion at or below the compaction floor may have
+ * been garbage-collected, so it counts as no version. Every other version that a rollback needs is kept (S4).
  */
 function baseOf(
   database: Database,

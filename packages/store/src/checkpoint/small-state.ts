@@ -2,8 +2,8 @@ import type { SmallState } from "./checkpoint-file.js";
 import { nextTurn } from "../bytes/turns.js";
 
 /**
- * A point-in-time copy of the small state, produced in slices that are each quick to make (C5). A slice holds the name
- * of a piece and its next bytes. The slices of one piece are consecutive.
+ * A point-in-time copy of the state other than keys, such as leases and sessions. The state consists of named pieces.
+ * Each piece is produced as consecutive slices, so that no single step blocks the event loop for long (C5).
  */
 export type SmallStateSlices = Iterable<readonly [name: string, bytes: Uint8Array]>;
 
@@ -24,7 +24,7 @@ export async function collectState(slices: SmallStateSlices): Promise<SmallState
   return state;
 }
 
-/** Splits `bytes` into parts that fit one event-loop turn each. The caller should yield between parts. */
+/** Splits `bytes` into parts that are small enough to process in one event-loop turn. */
 export function* shortParts(bytes: Uint8Array): Generator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += BYTES_PER_TURN) yield bytes.subarray(at, at + BYTES_PER_TURN);
 }

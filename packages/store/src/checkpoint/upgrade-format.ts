@@ -39,9 +39,9 @@ interface OldRecords {
 }
 
 /**
- * Copies a store of an older format into a new generation with record checksums (S11), and returns the new checkpoint.
- * Renaming that checkpoint commits the upgrade. Before the rename, the old generation is unchanged, the previous
- * release can still open it, and an interrupted upgrade starts again.
+ * Copies a store of an older format into a new directory, adding record checksums (S11). Returns the new checkpoint.
+ * The upgrade commits when that checkpoint is renamed into place. Until then the old directory is unchanged, so the
+ * previous release can still open it and an interrupted upgrade can start again.
  * @throws {StoreCorruptError} the old store is corrupt.
  * @throws {StoreOpenError} the disk has no room for the copy.
  */
@@ -55,7 +55,7 @@ export async function upgradeFormat(upgrade: Upgrade): Promise<Checkpoint> {
   let latest: Records = changes;
   let upgraded: Checkpoint;
   try {
-    // Format 1 had the latest versions among all other records, and format 2 in a second LevelDB.
+    // Format 1 kept the latest versions in the same LevelDB as the changes. Format 2 kept them in a second LevelDB.
     if (format === 2) latest = await openLevel(levelOfLatestPath(location), existing);
     if (format > 2) latest = await SortedTables.open(latestPath(location), existing, disk.fileSystem);
     upgraded = await copyToNextGeneration(upgrade, { changes, latest });
@@ -107,7 +107,7 @@ async function expectRoom(
   );
 }
 
-/** Also copies the changes after the checkpoint, which the rollback needs to restore the latest versions (S3). */
+/** The changes after the checkpoint are copied too, because the rollback needs them to restore keys (S3). */
 async function copyRecords(
   old: OldRecords,
   database: Database,

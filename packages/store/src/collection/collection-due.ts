@@ -11,7 +11,6 @@ const QUIET_MS = 60_000;
 export interface CollectionDueOptions {
   readonly database: Database;
   readonly position: Position;
-  /** Called when the store becomes idle. */
   readonly onQuiet: () => void;
   readonly quietMs?: number;
 }
@@ -19,9 +18,9 @@ export interface CollectionDueOptions {
 /**
  * Decides when to garbage-collect history, and tracks the write rate.
  *
- * A change that survives a collection costs ten times as much as one that is removed with its neighbours. Each run
- * leaves up to one survivor per key, however much history it covers, so fewer and larger runs are cheaper. A busy store
- * therefore waits until the collectable history is as large as all other history.
+ * Each run must keep up to one change per key, however much history it covers. Keeping a change costs ten times as much
+ * as removing one along with its neighbours, so a few large runs are cheaper than many small ones. A busy store
+ * therefore waits until at least half of its history can be collected.
  */
 export class CollectionDue {
   readonly #options: CollectionDueOptions;

@@ -5,18 +5,18 @@ import { performance } from "../bytes/timers.js";
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;
 const REST_MS = 4;
-/** After a merge, the minimum pause is twice the merge's duration, capped at this value. */
+/** After a merge, the collector pauses for at least twice the merge's duration or this long, whichever is shorter. */
 const MERGE_REST_MS = 1_000;
 /**
- * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice (to find
- * garbage and to remove it) and merged once, which adds up to 2/5 + 1/2.3, or about 5/6 of the time allowed.
+ * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice and merged
+ * once, so collecting it takes 2/5 + 1/2.3, or about 5/6, of the time it took to write it.
  */
 const SCAN_SPEED = 5;
 const MERGE_SPEED = 2.3;
 const SHARE_OF_TIME = 5 / 6;
-/** The maximum time allowed for a backlog that built up while collection was blocked. */
+/** Even a large backlog of garbage is scheduled to be collected within this time. */
 const TIME_MS_MAX = 10 * 60_000;
-/** A pause is at most this multiple of the preceding work, so that a store with few writes finishes soon. */
+/** A pause lasts at most this many times as long as the work before it, so that a nearly idle store finishes soon. */
 const REST_RATIO_MAX = 10;
 /** Pauses are split into steps of this length, so that closing the store is not delayed. */
 const REST_PIECE_MS = 50;
@@ -25,15 +25,14 @@ export interface PaceOptions {
   readonly position: Pick<Position, "revision">;
   /** Returns the recent write rate in revisions per millisecond. */
   readonly writtenPerMs: () => number;
-  /** Returns the average over the history scanned so far. */
   readonly changesPerRevision: () => number;
   readonly isStopped: () => boolean;
   readonly sleep?: (ms: number) => Promise<void>;
 }
 
 /**
- * Throttles garbage collection so that it finishes by the time the same amount of history has been written again.
- * Unthrottled collection uses a fifth more CPU while it runs and doubles the p99 latency of puts. A collector that is
+ * Throttles garbage collection. Collecting N revisions should finish just before N new revisions have been written.
+ * Without throttling, a collection raises CPU use by a fifth and doubles the p99 latency of puts. A collector that is
  * behind schedule takes only the minimum pauses.
  */
 export class CollectionPace {
@@ -43,7 +42,7 @@ export class CollectionPace {
   #dueRevision = 0;
   /** The store revision by which the whole collection should be finished. */
   #lastRevision = 0;
-  /** The number of revisions that may be written per revision collected. */
+  /** The number of new revisions that may be written while one old revision is collected. */
   #allowed = 0;
   #sinceMs = 0;
 
@@ -51,10 +50,9 @@ export class CollectionPace {
     this.#options = options;
   }
 
-  /** Starts the schedule for collecting `revisions` revisions. */
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
-    // A write rate of 0 sets no time limit, because heavy writes may start at any moment.
+    // With a write rate of 0, the time limit would allow no revisions at all, so the limit is ignored.
     const allowed = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
     this.#dueRevision = position.revision;
     this.#lastRevision = position.revision + allowed * SHARE_OF_TIME;
@@ -70,7 +68,6 @@ export class CollectionPace {
     return this.#done >= CHANGES_PER_TURN;
   }
 
-  /** Pauses if enough work was done since the last pause. */
   async rest(): Promise<void> {
     if (!this.isDue) return;
     const done = this.#done;
@@ -82,7 +79,7 @@ export class CollectionPace {
     await this.#rest(changes / MERGE_SPEED, tookMs, Math.min(2 * tookMs, MERGE_REST_MS));
   }
 
-  /** Advances the schedule by `changes` writes, and sleeps while ahead of it, but for at least `leastMs`. */
+  /** Adds the time of `changes` writes to the schedule. Sleeps for `leastMs`, or longer if ahead of schedule. */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;
     const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());

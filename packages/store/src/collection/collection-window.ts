@@ -8,15 +8,14 @@ import { NotedPacks, isNote } from "../disk/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 
-/** A window spans this many revisions per removal allowed in a batch. Larger windows delete more packs whole. */
+/** A window spans `removalsMax` times this many revisions. In a larger window, more packs are entirely obsolete. */
 const REVISIONS_PER_REMOVAL = 256;
-/** Each record is a pack or a single change. */
 const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
 const NOTED_PACKS_PER_READ = 64;
-/** Two notes are typically separated by the unpacked changes at a batch boundary, one pack and the next note. */
+/** Reading this many records usually reaches the next note. Only a few single changes and one pack come before it. */
 const RECORDS_BETWEEN_NOTES = 2 * PACK_REVISIONS;
-/** With the default batch size, notes that cover fewer consecutive packs than this are ignored. */
+/** A note is used only if it covers at least this many packs. The threshold is lower if `removalsMax` is small. */
 const NOTED_PACKS_MIN = 16;
 const REMOVALS_PER_NOTED_PACK = 2_048;
 
@@ -24,17 +23,16 @@ const REMOVALS_PER_NOTED_PACK = 2_048;
 const PACKED_CHANGE = { key: Buffer.alloc(0) };
 
 export interface WindowOptions {
-  /** The window starts with the deletions at this revision, or at the key `next` if the last window stopped early. */
+  /** The window starts with the deletions at revision `collected`, or at the key `next` if that is not null. */
   readonly collected: number;
   readonly next: Buffer | null;
-  /** The last revision that may be scanned. */
   readonly to: number;
-  /** Deletions at this revision are kept so that a watch can start there. They are removed once the floor rises. */
+  /** The compaction floor. Its deletions are kept until the floor rises, so that a watch can start there. */
   readonly floor: number;
   /** The maximum number of removals per batch. */
   readonly removalsMax: number;
   readonly pace: CollectionPace;
-  /** Returns true if the window must stop now and drop the removals it has not yielded yet. */
+  /** Returns true if the collector is stopping. Removals that were not yielded yet are then dropped. */
   readonly isStopped: () => boolean;
 }
 
@@ -42,9 +40,9 @@ export interface WindowOptions {
  * Finds the garbage in a range of consecutive revisions. Each change makes the previous version of its key obsolete,
  * and a deletion also makes itself obsolete.
  *
- * The window first scans all changes, mostly by reading only their `PackNotes`, and marks obsolete packed changes in a
- * bitmap. `DeadChanges` then deletes or rewrites whole packs. When keys are overwritten repeatedly, this covers nearly
- * all garbage. Removing each change individually would cost 20 µs of CPU, at least as much as the put itself.
+ * Most changes are stored in packs of eight revisions, and notes (`PackNotes`) list the versions that each pack
+ * replaces. The window scans the notes where it can, and marks the obsolete changes in a bitmap. `DeadChanges` then
+ * deletes or rewrites whole packs. Removing each change separately would cost 20 µs of CPU, as much as a put.
  */
 export class CollectionWindow {
   readonly #database: Database;
@@ -59,19 +57,18 @@ export class CollectionWindow {
   readonly #pace: CollectionPace;
   /** True if the last pack extends beyond `#last`, in which case the next window reads it again. */
   #isAtEnd = false;
-  /** The iterator over raw LevelDB records, or null while notes are being used. */
+  /** The iterator over raw LevelDB records, or null while a note is being scanned. */
   #stored: DatabaseIterator | null = null;
   #recordsPerRead = RECORDS_PER_READ;
-  /** The current notes. The packs in [#notedAt, #notedEnd) remain to be processed. */
+  /** The note being scanned. Its packs in [#notedAt, #notedEnd) remain to be processed. */
   #noted: NotedPacks | null = null;
   #notedAt = 0;
   #notedEnd = 0;
   readonly #notedMin: number;
-  /** The keys of all notes seen in this window. */
   readonly #notes: Buffer[] = [];
   readonly #ref = new ChangeRef();
   readonly #header = new RecordHeader();
-  /** The key at which the next window starts if this one stops now. Null means after `#last`. */
+  /** The key at which the next window starts if this one stops now. If null, it starts after revision `#last`. */
   next: Buffer | null = null;
 
   constructor(
@@ -111,8 +108,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Scans up to `count` more records. Returns the revision of each key's newest deletion among them, or null at the end
-   * of the window.
+   * Scans up to `count` more records. Returns a map from each key deleted in those records to the revision of its
+   * newest deletion. Returns null at the end of the window.
    * @throws {StoreCorruptError} a record is malformed.
    */
   async scan(count: number): Promise<Map<string, number> | null> {
@@ -163,8 +160,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Returns the key of the next change after this window, or the end key of the run. A restore can raise the revision
-   * by any amount, and stepping through that gap window by window could take years.
+   * Returns the key of the first change after this window, or the run's end key if no change is left. This skips gaps
+   * in the revisions. A restore can create a gap of any size, and crossing it window by window could take years.
    */
   async #keyAfterWindow(): Promise<Buffer | null> {
     if (this.#isAtEnd || this.#last === this.#to) return null;
@@ -178,7 +175,7 @@ export class CollectionWindow {
     }
   }
 
-  /** Switches to notes if they cover enough packs. The first pack sorts before its note and was already scanned. */
+  /** Starts scanning a note if it covers enough packs. Its first pack sorts before it, and was already scanned. */
   async #beginNoted(key: Buffer, note: Buffer): Promise<boolean> {
     this.#notes.push(key);
     const noted = new NotedPacks(key, note, this.#database.location);
@@ -193,7 +190,7 @@ export class CollectionWindow {
     return true;
   }
 
-  /** Processes noted packs. A pack is read only if its keys are needed, see `#isWithin`. */
+  /** Processes the next packs of a note. A pack itself is read only if `#isWithin` returns false for it. */
   async #scanNoted(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
     const from = this.#notedAt;
     const to = Math.min(this.#notedEnd, from + NOTED_PACKS_PER_READ);
@@ -212,7 +209,7 @@ export class CollectionWindow {
         continue;
       }
       const pack = packs[looked++];
-      // A missing pack was removed by an interrupted window, which had already removed the versions it superseded.
+      // If the pack is missing, an interrupted run removed it, after removing the versions that it replaced.
       if (pack !== undefined) this.#scanPack(pack, deletions);
     }
     this.#notedAt = to;
@@ -223,8 +220,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Returns true if every version that the pack supersedes is in a pack of this window, so that its revision identifies
-   * it. Any other revision may have several changes, and notes do not record keys.
+   * Returns true if all versions that this pack replaces are in packs of this window. A note lists only revisions, not
+   * keys. That is enough to identify a packed change, because a packed revision has exactly one change.
    */
   #isWithin(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;
@@ -273,7 +270,8 @@ export class CollectionWindow {
       return;
     }
     this.#garbage.passed(modRevision, change.to - change.headerFrom);
-    // Version 1 follows a deletion, which removes itself. A second removal mark for it would never be cleaned up.
+    // The predecessor of version 1 is a deletion, which was already marked obsolete when it was scanned. Marking it
+    // again could leave a removal mark that is never cleaned up.
     if (previous !== 0 && version !== 1) this.#dead.add(previous, change);
     if (version > 0) return;
     if (modRevision < this.#floor) this.#dead.add(modRevision, change);

@@ -17,9 +17,8 @@ import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
 import { performance } from "../bytes/timers.js";
 
-/** Limits the tombstones per window, because their latest versions are removed in one event-loop turn. */
+/** Limits the deleted keys per window, because their records in the tables are all removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
-/** The sample reported for history that was skipped because the collector stopped. */
 const UNSEEN: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
@@ -36,15 +35,15 @@ export interface CollectorSource extends DurabilityTarget {
 }
 
 /**
- * Garbage-collects compacted history in the background (S8). For each key it removes all versions older than the newest
- * version at or below the compaction floor, and also that version if it is a deletion below the floor.
+ * Garbage-collects compacted history in the background (S8). For each key, it finds the newest version at or below the
+ * compaction floor and removes all older versions. If that version is a deletion below the floor, it is removed too.
  *
- * It uses the floor of the last durable checkpoint (S4), so it never removes a put that a rollback needs. It also stops
- * at the lowest revision that a read has pinned.
+ * The collector uses the floor of the last durable checkpoint, so it never removes a put that a rollback needs (S4). It
+ * also stops at the lowest revision that a read has pinned.
  *
- * Changes are processed oldest first, one `CollectionWindow` at a time, and each batch is durable before the next is
- * written. A deletion is never removed before the version it hides (S4). Repeating a window is harmless. Afterwards the
- * collector has LevelDB compact the affected tables, see `Garbage`.
+ * Changes are processed oldest first, one `CollectionWindow` at a time. Repeating a window is harmless. A deletion is
+ * never removed before the version that it hides (S4). Afterwards the collector frees the disk space with a "merge",
+ * which is a manual LevelDB compaction (see `Garbage`).
  */
 export class Collector {
   readonly #source: CollectorSource;
@@ -61,9 +60,9 @@ export class Collector {
   readonly #pace: CollectionPace;
   /** The revision up to which the current run collects. */
   #goal = 0;
-  /** True if the garbage beyond `#goal` is not worth collecting yet. Only a checkpoint or idleness resets it. */
+  /** True if the garbage beyond `#goal` is not worth collecting yet. `#recheck` clears it. */
   #isDeferred = false;
-  /** True if the pending merge lacked disk space. Only a checkpoint or idleness resets it. */
+  /** True if the pending merge lacked disk space. `#recheck` clears it. */
   #lacksRoom = false;
   #isWoken = false;
 
@@ -90,7 +89,7 @@ export class Collector {
     if (this.#stopped) return;
     this.#when.checkpointed();
     this.#recheck();
-    // Records removed before the store was opened may still use disk space. The survey waits until startup is over.
+    // The survey of old garbage starts at the first checkpoint, so that it does not slow down startup.
     if (!this.#surveyed) this.#running ??= this.#run();
   }
 
@@ -100,7 +99,7 @@ export class Collector {
     this.wake();
   }
 
-  /** Starts the collector if it has work to do. It is also called whenever a read releases its pin. */
+  /** Starts the collector if it has work to do. */
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
@@ -114,7 +113,6 @@ export class Collector {
     await this.#running;
   }
 
-  /** Returns the highest revision that may be collected now. */
   #limit(): number {
     const { pins, recorded } = this.#source;
     return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isDeferred ? this.#goal : Infinity);
@@ -144,7 +142,7 @@ export class Collector {
     }
   }
 
-  /** Estimates the garbage left from before the store was opened. It runs once, at the start of the first run. */
+  /** Estimates the disk space still used by records that were removed before the store was opened. */
   async #survey(): Promise<void> {
     this.#surveyed = true;
     const { database } = this.#source;
@@ -175,7 +173,7 @@ export class Collector {
     return true;
   }
 
-  /** Returns null while a snapshot is open, because LevelDB could not drop the removed records yet. */
+  /** Returns null while a snapshot is open, because LevelDB keeps removed records for as long as it is. */
   #nextMerge(): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
@@ -183,7 +181,7 @@ export class Collector {
     return this.#due;
   }
 
-  /** A merge temporarily needs twice the size of its range (W12). */
+  /** A merge temporarily needs free disk space of twice the size of its range (W12). */
   async #hasRoomFor({ bytes }: MergeRange): Promise<boolean> {
     const { database, fileSystem } = this.#source;
     return 2 * bytes <= (await fileSystem.freeBytes(database.location));
@@ -236,9 +234,11 @@ export class Collector {
   }
 
   /**
-   * Durably removes the latest versions of the keys in `collectable`. This must precede the removal of their deletion
-   * changes, which are the only way to find them. A concurrent write is safe: an earlier one has taken its key out of
-   * `collectable`, and a later one is queued after this batch.
+   * Durably removes the tombstones of the keys in `collectable` from the tables. This must happen before the deletions
+   * are removed from the history, because the collector finds the tombstones only through those deletions.
+   *
+   * A concurrent put is safe. An earlier put has taken its key out of `collectable`, and a later put is queued after
+   * this batch.
    */
   async #removeCollectable(): Promise<void> {
     const { database, queue, collectable } = this.#source;
@@ -248,7 +248,7 @@ export class Collector {
     await queue.writeAside(batch, true);
   }
 
-  /** Writes the batch durably, because a later batch must not survive a crash without it. See `DeadChanges`. */
+  /** Writes the batch durably, so that a crash cannot lose it and keep a later batch. See `DeadChanges.removals`. */
   async #remove(batch: DatabaseBatch): Promise<void> {
     await writeIsolated(this.#source, batch);
   }
@@ -264,7 +264,8 @@ export class Collector {
       else collectable.delete(name);
     }
     if (unknown.length === 0) return;
-    // The disk is up to date for keys that are not in memory. A concurrent write takes its key out of `collectable`.
+    // If a key is not in memory, its record on disk is current. A write during the lookup takes it out of
+    // `collectable`.
     const records = await database.getMany(unknown.map((name) => latestKey(Buffer.from(name, "latin1"))));
     for (const [i, name] of unknown.entries()) {
       const record = records[i];

@@ -15,19 +15,20 @@ export interface DeadChangesOptions {
   readonly database: Database;
   readonly garbage: Garbage;
   readonly pace: CollectionPace;
-  /** The window's revisions, inclusive. */
+  /** The first and last revision of the window. */
   readonly first: number;
   readonly last: number;
   /** The maximum number of removals per batch. */
   readonly removalsMax: number;
-  /** Returns true if the window must stop now and drop the removals it has not yielded yet. */
+  /** Returns true if the collector is stopping. Removals that were not yielded yet are then dropped. */
   readonly isStopped: () => boolean;
 }
 
 /**
- * Tracks the obsolete changes that a window finds, and produces the batches that remove them. A pack with no live
- * changes is deleted without being read, and a pack that is at most half live is rewritten. Every other obsolete change
- * is overwritten with a removal mark.
+ * Tracks the obsolete changes that a `CollectionWindow` finds, and produces the batches that remove them.
+ *
+ * Most changes are stored in packs of eight revisions. A pack with no live changes is deleted without being read, and a
+ * pack that is at most half live is rewritten. For any other obsolete change, a removal mark is written under its key.
  */
 export class DeadChanges {
   readonly #options: DeadChangesOptions;
@@ -53,12 +54,10 @@ export class DeadChanges {
     return this.#singles >= this.#options.removalsMax || this.#singleBytes >= SINGLE_BYTES_MAX;
   }
 
-  /** Records that the change at `revision` is stored in a pack. */
   addPacked(revision: number): void {
     this.#packed.add(revision);
   }
 
-  /** Records that all revisions of the pack starting at `first` are packed. */
   addPack(first: number): void {
     this.#packed.addPack(first);
   }
@@ -87,15 +86,15 @@ export class DeadChanges {
     this.#singleBytes += key.length;
   }
 
-  /** Yields the full batches of changes that precede the window. They are safe to write before the scan ends. */
+  /** Yields the full batches of removals below the window's first revision. They may be written during the scan. */
   removalsBefore(): Iterable<DatabaseBatch> {
     return this.#before.takeFull();
   }
 
   /**
-   * Yields the remaining batches in revision order. Each batch must be durable before the next is written: an obsolete
-   * version can only be found through its successor, so the successor must not be removed first. The notes are deleted
-   * last for the same reason.
+   * Yields the remaining batches in revision order. Each batch must be durable before the next is written. The
+   * collector finds an obsolete version only through its successor, so a crash must never leave the version without the
+   * successor. The notes (`PackNotes`) also lead to obsolete versions, so they are deleted last.
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
     yield* this.#before.takeAll();
@@ -142,7 +141,7 @@ export class DeadChanges {
   }
 
   #singlesInOrder(): Buffer[] {
-    // Sorting the keys instead of the revisions would block the event loop for about 100 ms.
+    // Only the revisions are sorted, because sorting the keys would block the event loop for about 100 ms.
     const revisions = Float64Array.from(this.#single.keys()).sort();
     return Array.from(revisions, (revision) => this.#single.get(revision) ?? []).flat();
   }
@@ -154,7 +153,7 @@ export class DeadChanges {
     return this.#options.isStopped();
   }
 
-  /** Returns the first revisions of up to `count` packs with obsolete changes, starting at `from`. */
+  /** Finds up to `count` packs with obsolete changes, starting at `from`. Returns the first revision of each. */
   #packsWithDead(from: number, count: number): number[] {
     const { last } = this.#options;
     const packs: number[] = [];
@@ -163,7 +162,6 @@ export class DeadChanges {
     return packs;
   }
 
-  /** Returns true if the pack is entirely inside the window and all of its changes are obsolete. */
   #isAllDead(first: number): boolean {
     const { first: begin, last } = this.#options;
     const isWithin = first >= begin && first + PACK_REVISIONS - 1 <= last;

@@ -10,7 +10,6 @@ const CHANGE_BYTES = 256;
 /** Statistics for the changes from revision `from` up to the start of the next block. */
 interface Block {
   readonly from: number;
-  /** The number of records, including dead ones. */
   records: number;
   bytes: number;
   /** The number of records that were removed but still occupy space in a table. */
@@ -22,7 +21,6 @@ export interface MergeRange {
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
-  /** The number of records, including dead ones. */
   readonly records: number;
 }
 
@@ -36,17 +34,16 @@ export interface HistorySampler {
 /**
  * Tracks which ranges of history are mostly removed but still occupy disk space.
  *
- * LevelDB frees a deleted record only when a compaction merges it with its tombstone. Change keys only ascend, so
- * LevelDB never compacts old tables on its own and the space would never be freed. The collector therefore requests a
- * merge (a manual compaction) of ranges that are at least half dead, which writes no more than it frees.
+ * LevelDB frees a deleted record only when it compacts the record's table. New changes always sort after old ones, so
+ * LevelDB has no reason to compact old tables. The collector therefore requests a merge (a manual compaction) of each
+ * range that is at least half dead. Such a merge frees at least as much as it writes.
  */
 export class Garbage {
   readonly #blockBytes: number;
   /** The blocks in revision order. The last block is still being filled. */
   readonly #blocks: Block[] = [];
-  /** The total number of changes passed to `passed`. */
+  /** The number of changes that the collector has scanned, and the number of distinct revisions among them. */
   #records = 0;
-  /** The number of distinct revisions among those changes. */
   #revisions = 0;
   #last = 0;
   /** True if `takeDue` found nothing and no block has changed since. */
@@ -57,8 +54,8 @@ export class Garbage {
   }
 
   /**
-   * Builds blocks for the revisions [1, to), which were collected before the store was opened. The previous process may
-   * have exited before it merged them. This must be called once, before any other method.
+   * Builds blocks for the revisions [1, to), which were collected before the store was opened. Their removed records
+   * may still use disk space if the previous process exited before merging. Call this once, before any other method.
    */
   async survey(to: number, { sample, sizeOf }: HistorySampler): Promise<void> {
     if (to <= 1) return;
@@ -92,7 +89,6 @@ export class Garbage {
     this.#revisions += 1;
   }
 
-  /** The average over the scanned changes, or 1 if there were none. */
   get recordsPerRevision(): number {
     return this.#revisions === 0 ? 1 : this.#records / this.#revisions;
   }
@@ -104,7 +100,9 @@ export class Garbage {
     if (block !== undefined && block.dead < block.records) block.dead += 1;
   }
 
-  /** Returns the next range worth merging and counts it as merged, or returns null. It runs after every read. */
+  /**
+   * Returns the next range worth merging and counts it as merged, or returns null. Every read calls this as it ends.
+   */
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
@@ -136,12 +134,11 @@ export class Garbage {
       rest.bytes += block.bytes - deadBytes(block);
     }
     this.#blocks.splice(begin, end - begin);
-    // Merged blocks are usually small, so they are combined into one.
+    // Little is left of the blocks after a merge, so one block replaces them all.
     this.#put(begin, rest);
     return { from, to, bytes, records };
   }
 
-  /** Inserts a block at index `at`, or adds it to the preceding block if it fits there. */
   #put(at: number, block: Block): void {
     const before = this.#blocks[at - 1];
     if (before === undefined || before.bytes + block.bytes > this.#blockBytes) {

@@ -3,12 +3,11 @@ import { changesIn } from "../record/record-keys.js";
 
 const CHANGES_PER_READ = 256;
 const READ_AHEAD_BYTES = 64 * 1024;
-/** The sample size, which is about a thirtieth of a block of the default size. */
+/** The sample size, which is about a thirtieth of a `Block` (see garbage.ts). */
 const SAMPLE_BYTES = 256 * 1024;
 
-/** A sample taken from the start of a range of history. */
 export interface HistorySample {
-  /** The number of live changes in the sample. `bytes` is their size. */
+  /** The number of live changes in the sample, and their total size. */
   readonly changes: number;
   readonly bytes: number;
   /** The disk size of the sampled range, including removed changes. */

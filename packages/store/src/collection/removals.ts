@@ -1,6 +1,6 @@
 import type { Database, DatabaseBatch } from "../disk/database.js";
 
-/** Batches are kept small because puts wait while LevelDB writes one, and `ReusedBatches` discards large ones. */
+/** Batches are kept small, because puts must wait while LevelDB writes one. Small batches can also be reused. */
 const BATCH_BYTES_MAX = 512 * 1024;
 
 /** Collects removals, in order, into LevelDB batches of bounded size. */
@@ -12,7 +12,6 @@ export class Removals {
   #removals = 0;
   #bytes = 0;
 
-  /** `removalsMax` is the limit per batch. */
   constructor(database: Database, removalsMax: number) {
     this.#database = database;
     this.#removalsMax = removalsMax;

@@ -1,6 +1,8 @@
 import { PACK_REVISIONS } from "../record/change-ref.js";
 
-/** A bitmap of the revisions in [from, to). `from` must be the start of a pack, so that each pack is one byte. */
+/**
+ * A bitmap of the revisions in [from, to). `from` must be a multiple of 8, so that each pack of 8 revisions is a byte.
+ */
 export class RevisionBits {
   readonly #from: number;
   readonly #bytes: Uint8Array;
@@ -15,7 +17,6 @@ export class RevisionBits {
     this.#bytes[at >>> 3] = (this.#bytes[at >>> 3] ?? 0) | (1 << (at & 7));
   }
 
-  /** Sets the bits of the whole pack that starts at revision `first`. */
   addPack(first: number): void {
     this.#bytes[(first - this.#from) >>> 3] = 0xff;
   }
@@ -25,7 +26,6 @@ export class RevisionBits {
     return at >= 0 && ((this.#bytes[at >>> 3] ?? 0) & (1 << (at & 7))) !== 0;
   }
 
-  /** Returns the bits of the pack that starts at revision `first`. */
   ofPack(first: number): number {
     return this.#bytes[(first - this.#from) >>> 3] ?? 0;
   }

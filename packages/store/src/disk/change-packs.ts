@@ -15,14 +15,13 @@ import { compareKeys } from "../tables/key-order.js";
 /** Rewriting this many packs blocks the event loop for about half a millisecond (C5). */
 const PACKS_PER_TURN = 64;
 const READ_AHEAD_BYTES = 1024 * 1024;
-/** A batch of rewritten packs ends once it reaches this size. */
 const BATCH_BYTES = 512 * 1024;
 
 const NO_KEY = Buffer.alloc(0);
 
 type Entry = [key: Buffer, record: Buffer];
 
-/** Returns the key of the pack that would contain `revision`. */
+/** Returns the key of the pack for `revision`. A pack is one LevelDB record with the changes of eight revisions. */
 export function packKey(revision: number): Buffer {
   return changeKey(firstOfPack(revision), NO_KEY);
 }
@@ -32,12 +31,12 @@ export function firstOfPack(revision: number): number {
 }
 
 /**
- * Returns the key of a nonexistent record. A synced delete of this key after a flush makes LevelDB report any error
- * from that flush (S2).
+ * Returns the key of a nonexistent record. LevelDB reports a failed flush only on the next write, so the store deletes
+ * this key after each flush (S2).
  *
- * The key sorts just after `revision`. Anywhere else it would widen the newest table's key range and make LevelDB
- * compact all tables in between. It is never the key of a future pack or note, because LevelDB may find a tombstone
- * before a newer record if the two are in different tables of one level.
+ * The key sorts just after `revision`. A more distant key would widen the newest table's key range, and LevelDB would
+ * compact all tables in that range. The key also avoids the revisions at which packs and notes are stored, because
+ * LevelDB can let an old tombstone hide a newer record that is in another table of the same level.
  */
 export function barrierKey(revision: number): Buffer {
   const next = revision + 1;
@@ -45,8 +44,8 @@ export function barrierKey(revision: number): Buffer {
 }
 
 /**
- * Looks up a change by its unpacked key, trying its pack first because most changes are packed. Returns undefined if it
- * is not found. A change that was garbage-collected may still be returned.
+ * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. Removal marks are not
+ * checked for a packed change, so a change that was garbage-collected may still be returned.
  */
 export function getChange(records: Records, key: Buffer): Buffer | undefined {
   const inPack = packKey(revisionOfChange(key));
@@ -95,7 +94,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   return {
     nextv: async (count) => {
       const found: Entry[] = [];
-      // Each call loads from LevelDB only until it has a result, which bounds its size whatever `count` is.
+      // Loading stops as soon as there is a result, so a large `count` cannot make the result arbitrarily large.
       while (
         found.length < count &&
         (blocks.isLoaded || (found.length === 0 && (await blocks.load(count))))
@@ -129,7 +128,6 @@ export function eachChange(
   }
 }
 
-/** See `Database.repackedChanges`. */
 export async function* repacked(
   level: LevelDatabase,
   { start, end }: { readonly start: Buffer; readonly end: Buffer },
@@ -201,8 +199,8 @@ function isLive([key, record]: Entry): boolean {
 }
 
 /**
- * Iterates over LevelDB in blocks. A block is one unpacked record, or a pack together with the other records in its
- * revisions, which are usually removal marks.
+ * Iterates over LevelDB in blocks. A block is either one unpacked record, or a pack plus all other records that belong
+ * to the pack's revisions. Those other records are usually removal marks.
  */
 class Blocks {
   readonly #iterator: DatabaseIterator;
@@ -217,7 +215,6 @@ class Blocks {
     this.#location = level.location;
   }
 
-  /** True if the next block is completely in memory. */
   get isLoaded(): boolean {
     return this.#end > this.#at;
   }
@@ -258,7 +255,7 @@ class Blocks {
     const live = records.filter(isLive);
     if (pack === null) return live;
     const changes = unpack(pack[1], this.#location, records).map(([key, record]): Entry => [key, record]);
-    // After a power loss, live unpacked records can exist in a pack's revisions (S1).
+    // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
     return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 

@@ -6,19 +6,19 @@ import { CHANGE_PREFIX_BYTES } from "../record/record-keys.js";
 import { Scratch } from "../bytes/scratch.js";
 import { copyBytes } from "../tables/entries.js";
 
-/** A larger pack would make the lookup of a single change read more than half a table block. */
+/** Reading one change reads its whole pack, so a pack is limited to half a table block. */
 const PACK_BYTES_MAX = 8 * 1024;
 
 /**
- * Adds changes to a LevelDB batch, combining them into packs where possible, because the overhead per record is higher
- * than the cost of copying its bytes. PACK_REVISIONS consecutive revisions form a pack if they are in the same batch
- * and each has exactly one small change. Changes already have their packed layout in memory.
+ * Adds changes to a LevelDB batch. LevelDB's overhead per record is high, so several changes are combined into one
+ * record, called a pack, where possible. PACK_REVISIONS consecutive revisions form a pack if they are in the same batch
+ * and each has exactly one small change. Changes have the same layout in memory as in a pack.
  */
 export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #ref = new ChangeRef();
-  /** The held-back bytes are [#from, #to): an incomplete pack, or a change that may still need `FOLLOWED` (S13). */
+  /** The changes in [#from, #to) are held back, since they may still form a pack or need the `FOLLOWED` flag (S13). */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;
@@ -30,9 +30,10 @@ export class ChangeRun {
   readonly #superseded = new Float64Array(PACK_REVISIONS);
 
   /**
-   * Adds the next change. `batch` must be the same until `end` is called, and the change's bytes must not be modified.
-   * `sub` is its index within its revision. `superseded` is the revision of the version it replaces, 0 for none, or
-   * UNNOTED.
+   * Adds the next change. Until `end` is called, `batch` must stay the same and the change's bytes must not be
+   * modified.
+   * @param sub the index of the change within its revision.
+   * @param superseded the revision of the version that the change replaces, 0 for none, or UNNOTED.
    */
   add(batch: DatabaseBatch, ref: ChangeRef, revision: number, sub: number, superseded: number): void {
     const { bytes, from, to } = ref;
@@ -46,7 +47,7 @@ export class ChangeRun {
       this.#last = revision;
       return;
     }
-    // A revision with several changes is never packed. It may have 100,000, and reading a pack loads all its revisions.
+    // A revision with several changes is never packed. It could have 100,000 changes, and a pack is always read whole.
     if (sub > 0) this.#putEach(batch, true);
     else this.#endPack(batch);
     this.#mayBePack = canBePacked && revision % PACK_REVISIONS === 0;
@@ -58,7 +59,7 @@ export class ChangeRun {
     this.#superseded[0] = superseded;
   }
 
-  /** Writes all held-back changes to the batch. Later changes never share a record with them. */
+  /** Writes all held-back changes to the batch. The next change starts a new record. */
   end(batch: DatabaseBatch): void {
     this.#endPack(batch);
     this.#notes.putInto(batch);
@@ -78,7 +79,7 @@ export class ChangeRun {
     this.#notes.add(batch, first, this.#to - this.#from, this.#superseded);
   }
 
-  /** Copies the incomplete pack and the next change into one buffer, because the change is in a different slab. */
+  /** Copies the incomplete pack and the next change into one buffer, because they are not adjacent in memory. */
   #join({ bytes, from, to }: ChangeRef): void {
     const joined = this.#joined;
     const length = this.#to - this.#from;
@@ -99,7 +100,7 @@ export class ChangeRun {
     );
   }
 
-  /** Writes the held-back changes unpacked. `isFollowed` means that the last one's revision has more changes. */
+  /** Writes the held-back changes unpacked. If `isFollowed` is set, the last change gets the `FOLLOWED` flag. */
   #putEach(batch: DatabaseBatch, isFollowed: boolean): void {
     if (this.#revisions === 0) return;
     this.#revisions = 0;

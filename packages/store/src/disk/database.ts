@@ -20,7 +20,7 @@ export interface Records {
   readonly location: string;
   batch(): DatabaseBatch;
   getSync(key: Buffer): Buffer | undefined;
-  /** Reads the keys as of the call. LevelDB uses a worker thread, and `SortedTables` yields to the event loop. */
+  /** Reads the keys as they are at the time of the call, without blocking the event loop. */
   getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]>;
   /** Iterates over a snapshot taken at the time of the call. */
   iterator(options: IteratorOptions): DatabaseIterator;
@@ -34,7 +34,7 @@ export interface LevelDatabase extends Records {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
 }
 
-/** The store's storage layer, see `SplitDatabase`. A batch must not mix `L` records with other records. */
+/** LevelDB and the sorted tables combined. A batch must not mix latest versions (`L` records) with other records. */
 export interface Database extends Records {
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
@@ -43,20 +43,20 @@ export interface Database extends Records {
   /** An upper bound on the revisions of the durable `L` records, or null if it is unknown. */
   readonly latestRevision: number | null;
   /**
-   * Flushes LevelDB's write buffer without blocking writes. All earlier records except `L` records are durable once the
-   * directory is synced (S2). A write must follow, because LevelDB reports a flush error only on the next write.
+   * Flushes LevelDB's write buffer without blocking writes. The flushed records are durable once the directory is
+   * synced (S2). A write must follow, because LevelDB reports a flush error only on the next write.
    */
   flushChanges(): Promise<void>;
   /** Makes the `L` records that were written in batches durable, including the directory entries of their tables. */
   flushLatest(): Promise<void>;
   /**
-   * Writes a memtable's `L` records as one durable table. `revision` is the newest revision among them. The same keys
-   * must not be written concurrently.
+   * Writes a memtable's `L` records as one durable table. `revision` is the newest revision among them. No batch may
+   * write any of their keys during the call.
    */
   addLatest(entries: EntrySource, revision: number): Promise<void>;
   /**
-   * Yields batches that rewrite the packs in [start, end) without their removed changes. The batches must be written in
-   * order and do not affect reads. A pack and its removal marks are always in the same batch.
+   * Yields batches that rewrite the packs in [start, end) without their removed changes. The caller must write the
+   * batches in order. Each batch replaces a pack and deletes its removal marks atomically, so reads are not affected.
    */
   repackedChanges(start: Buffer, end: Buffer, newBatch: () => DatabaseBatch): AsyncIterable<DatabaseBatch>;
   /**
@@ -78,7 +78,7 @@ export interface IteratorOptions {
   readonly gte: Buffer;
   readonly lt: Buffer;
   readonly reverse: boolean;
-  /** The size limit for one `nextv` call, which still returns at least one entry. */
+  /** The size limit for the result of one `nextv` call. At least one entry is returned regardless. */
   readonly highWaterMarkBytes: number;
 }
 
@@ -91,11 +91,14 @@ export interface LatestOptions extends Omit<IteratorOptions, "highWaterMarkBytes
 export interface LatestRecords {
   /** True if `current` is valid. Otherwise the caller must await `load` first. */
   readonly isLoaded: boolean;
-  /** The current record (removals included), or null at the end. `advance` overwrites `offsets`, but not `bytes`. */
+  /** The current record, which may be a removal, or null at the end. `advance` overwrites only `offsets`. */
   readonly current: { readonly bytes: Buffer; readonly offsets: Readonly<EntryOffsets> } | null;
   load(): Promise<void>;
   advance(): void;
-  /** Reports how many values the scan had to look up, which `filler` could inline. Call it before `close`. */
+  /**
+   * Reports how many values the scan had to fetch elsewhere. A later merge may use `filler` to inline them. Call it
+   * before `close`.
+   */
   lookedUp?(values: number, filler: EntryFiller): void;
   close(): Promise<void>;
 }
@@ -108,12 +111,8 @@ export interface DatabaseIterator {
 
 /** LevelDB's tuning options. docs/internals/decisions/0004-store-layout.md explains the defaults. */
 export interface DatabaseOptions {
-  /**
-   * The size of LevelDB's write buffer, and also of the sorted tables' write buffer. Each may hold two buffers. The
-   * store's own memtable is limited by `memtableBytesMax`.
-   */
+  /** The size of a write buffer. LevelDB and the sorted tables each hold up to two such buffers. */
   readonly writeBufferBytes: number;
-  /** The size of LevelDB's cache of uncompressed blocks. */
   readonly blockCacheBytes: number;
   /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;
@@ -121,7 +120,7 @@ export interface DatabaseOptions {
   readonly tableBytes: number;
   /** Whether to compress tables with Snappy. */
   readonly compression: boolean;
-  /** The sorted tables are merged into one once scans have wasted this many steps for each of their entries. */
+  /** The sorted tables are merged into one when scans have wasted this many steps per table entry. See `ScanWaste`. */
   readonly scanStepsPerEntry?: number;
 }
 
@@ -180,7 +179,7 @@ export async function openLevel(
     const failure = levelFailure(location, cause);
     throw failure instanceof StoreCorruptError ? failure : new StoreOpenError(location, cause);
   }
-  // The types of `level` also cover browsers and omit some methods. On Node.js it is classic-level, which has them.
+  // The types of `level` omit the methods that browsers lack. On Node.js, those methods exist.
   const database = level as unknown as LevelDatabase;
   const chained = database.batch.bind(database);
   const first = chained();

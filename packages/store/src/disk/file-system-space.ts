@@ -4,7 +4,7 @@ import { stat, statfs } from "node:fs/promises";
 import { promisify } from "node:util";
 import { performance } from "../bytes/timers.js";
 
-/** The size and free space of a file system. Unlike in `fs.statfs`, `bsize` is the unit of the block counts. */
+/** The size and free space of a file system. `bsize` is always the unit of the block counts. */
 export interface FileSystemSpace {
   readonly bsize: number;
   readonly blocks: number;
@@ -17,19 +17,18 @@ export interface FileSystemSpace {
 const USUAL_BLOCK_BYTES = 4_096;
 /** The statfs(2) types of ext2/3/4, XFS, Btrfs, tmpfs and overlayfs, where a 4 KiB `f_bsize` can be trusted. */
 const LOCAL_TYPES = new Set([0xef53, 0x58465342, 0x9123683e, 0x01021994, 0x794c7630]);
-/** FUSE (including virtiofs) and Docker Desktop's overlay report a transfer size, often 1 MiB, as `f_bsize`. */
+/** FUSE (including virtiofs) and Docker Desktop's overlay set `f_bsize` to their transfer size, often 1 MiB. */
 const SHARED_TYPES = new Set([0x65735546, 0x6a656a63]);
 const ASK_MS = 5_000;
 /** A failed `stat` is retried after this long, since the cause may be temporary (too many open files). */
 const ASK_AGAIN_MS = 60_000;
 
-/** Cached results of `stat`, by device and `f_bsize`. */
 const asked = new Map<string, { readonly unit: Promise<number | null>; readonly atMs: number }>();
 
 /**
- * Returns the space of the file system at `path`. macOS and the BSDs count blocks in `f_bsize`, but Linux counts them
- * in `f_frsize`, which is 256 times smaller on Docker Desktop's mounts. Node.js 20 and 22 do not expose `frsize`, so
- * this falls back to running stat(1).
+ * Returns the space of the file system at `path`. macOS and the BSDs count blocks in units of `f_bsize`, but Linux uses
+ * `f_frsize`. On Docker Desktop's mounts, `f_bsize` is 256 times as large as `f_frsize`. Node.js 20 and 22 do not
+ * expose `frsize`, so this function may have to run stat(1).
  */
 export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
   const stats: StatsFs & { readonly frsize?: number } = await statfs(path);
@@ -39,7 +38,7 @@ export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
   const unit = frsize > 0 ? frsize : await unitOf(path, bsize);
   if (unit !== null) return { bsize: unit, blocks, bavail };
   if (!SHARED_TYPES.has(type) || bsize <= USUAL_BLOCK_BYTES) return { bsize, blocks, bavail };
-  // Underestimating only rejects writes early, whereas overestimating crashes the node on a full disk (W12).
+  // Assume small blocks. A low estimate only rejects writes early, but a high one lets the disk fill up (W12).
   return { bsize: USUAL_BLOCK_BYTES, blocks, bavail, isGuessed: true };
 }
 
@@ -55,13 +54,12 @@ async function unitOf(path: string, bsize: number): Promise<number | null> {
   return unit;
 }
 
-/** Returns null if stat(1) is missing or fails. */
 async function askStat(path: string): Promise<number | null> {
   try {
     const { stdout } = await promisify(execFile)("stat", ["-f", "-c", "%S %s", "--", path], {
       timeout: ASK_MS,
     });
-    // %S is the block size, but some versions of the Rust coreutils swap the two. The block size is the smaller one.
+    // Some versions of the Rust coreutils swap %S (block size) and %s (transfer size), so take the smaller number.
     const sizes = /^([1-9]\d*) ([1-9]\d*)$/.exec(stdout.trim());
     return sizes === null ? null : Math.min(Number(sizes[1]), Number(sizes[2]));
   } catch {

@@ -7,7 +7,6 @@ import { isError } from "../bytes/errors.js";
 
 /** The file operations that the store uses. Tests substitute an implementation that injects failures. */
 export interface FileSystem {
-  /** Returns null if the file does not exist. */
   readFile(path: string): Promise<Buffer | null>;
   /** Creates or replaces the file and syncs it. Its directory entry is durable only after `syncDirectory`. */
   writeFile(path: string, bytes: Buffer): Promise<void>;
@@ -33,7 +32,6 @@ export interface WritableFile {
 }
 
 export interface ReadableFile {
-  /** The file size. */
   readonly bytes: number;
   /** Fills `target` with the bytes at `position`. @throws if the file is too short. */
   readSync(target: Buffer, position: number): void;
@@ -120,7 +118,6 @@ class NodeWritableFile implements WritableFile {
   }
 
   async write(bytes: Buffer): Promise<void> {
-    // A single write may be partial.
     for (let written = 0; written < bytes.length;)
       written += (await this.#file.write(bytes, written, bytes.length - written)).bytesWritten;
   }

@@ -11,7 +11,7 @@ export function databasePath(directory: string, generation: number): string {
   return join(directory, `store-${generation}`);
 }
 
-/** Lists the generation numbers of the `store-<generation>` directories. */
+/** Lists the numbers of the `store-<generation>` directories. Each holds one generation of the database. */
 export async function generationsIn(directory: string, fileSystem: FileSystem): Promise<number[]> {
   const generations: number[] = [];
   for (const name of await fileSystem.list(directory)) {
@@ -22,8 +22,8 @@ export async function generationsIn(directory: string, fileSystem: FileSystem): 
 }
 
 /**
- * Creates an empty database next to the live one, and removes the leftovers of earlier attempts. The new generation
- * number is above all existing ones, so that files whose removal a power loss undoes cannot mix with the new files.
+ * Creates an empty database next to the live one, and removes the leftovers of earlier attempts. A power loss can bring
+ * removed files back, so the new generation never reuses the number of a directory that was just removed.
  */
 export async function createNextGeneration(
   directory: string,
@@ -35,7 +35,7 @@ export async function createNextGeneration(
   const found = await generationsIn(directory, fileSystem);
   const namedBy = async (path: string): Promise<number> => {
     const checkpoint = await readCheckpointOrDamage(fileSystem, path);
-    // A corrupt checkpoint could refer to any generation, so all are kept until a snapshot replaces them.
+    // A corrupt checkpoint could refer to any generation, so every generation is kept.
     return checkpoint instanceof StoreCorruptError ? Math.max(0, ...found) : (checkpoint?.generation ?? 0);
   };
   const live = await namedBy(checkpointPath(directory));

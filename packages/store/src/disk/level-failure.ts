@@ -5,13 +5,13 @@ const IO_ERROR = /^IO error: /;
 const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
 
 /**
- * Classifies a LevelDB error as corruption or as an I/O failure, and returns other errors unchanged. LevelDB finds most
- * corruption only while reading a table, and does not always give such errors a code.
+ * Classifies a LevelDB error as corruption or as an I/O failure, and returns other errors unchanged. The message is
+ * checked too, because LevelDB does not always set an error code when it reads a corrupt table.
  */
 export function levelFailure(location: string, error: unknown): unknown {
   const original = error instanceof StoreFailedError ? error.cause : error;
   if (!isError(original)) return error;
-  // Corruption that the store detected itself is unwrapped, because unlike an I/O failure it survives a restart.
+  // The caller must see corruption as such, because a restart can cure an I/O failure but not corruption.
   if (original instanceof StoreCorruptError) return original;
   const isIoError = IO_ERROR.test(original.message);
   const isDamage =

@@ -17,13 +17,13 @@ export async function makeDurable(target: DurabilityTarget): Promise<void> {
   await confirmLevelFlush(target);
 }
 
-/** Durably writes a batch whose keys fall among old records. See `WriteQueue.writeIsolated`. */
+/** Durably writes a batch that changes old records. The batch gets its own table, see `WriteQueue.writeIsolated`. */
 export async function writeIsolated(target: DurabilityTarget, batch: DatabaseBatch): Promise<void> {
   await target.queue.writeIsolated(batch);
   await confirmLevelFlush(target);
 }
 
-/** LevelDB does not report the errors of its flush until the next write, so one must follow (S2). */
+/** LevelDB reports a failed flush only on the next write, so this function makes a write (S2). */
 async function confirmLevelFlush({ database, fileSystem, queue }: DurabilityTarget): Promise<void> {
   await queue.barrier();
   await fileSystem.syncDirectory(database.location);

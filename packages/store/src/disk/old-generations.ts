@@ -4,17 +4,15 @@ import type { FileSystem } from "./file-system.js";
 import { briefPause } from "../bytes/turns.js";
 
 export interface OldGenerationsOptions {
-  /** The directories of the generations that were replaced. */
   readonly locations: readonly string[];
   readonly fileSystem: FileSystem;
-  /** Called when a directory could not be removed. */
   readonly onNotRemoved: (error: Error) => void;
 }
 
 /**
- * Removes replaced generations in the background. It pauses after each file, because deleting thousands at once would
- * make the log's syncs wait for the disk and for libuv's threads. Files left by a close or a crash are harmless, since
- * the checkpoint names the new generation, and are removed after the next open (S3, S10).
+ * Removes the directories of replaced databases in the background. It pauses after each file, because deleting
+ * thousands of files at once would delay the Raft log's syncs. Any files left by a shutdown or a crash are harmless,
+ * since the checkpoint does not refer to them. They are removed after the next open (S3, S10).
  */
 export class OldGenerations {
   readonly #options: OldGenerationsOptions;

@@ -10,21 +10,22 @@ const HEAD_BYTES = 4;
 const NUMBER_BYTES = 4;
 const TWO_POW_32 = 2 ** 32;
 /**
- * A note holds the pack's size (0 means that the pack must be read), then for each change the distance in revisions to
- * the version it replaces (0 means none).
+ * A note describes one pack. It starts with the pack's size, or 0 if the pack itself must be read. Then, for each
+ * change, it holds the change's revision minus the revision of the version replaced, or 0 if none was replaced.
  */
 const NOTE_BYTES = NUMBER_BYTES * (1 + PACK_REVISIONS);
 const NO_KEY = Buffer.alloc(0);
 
-/** Marks a change that a note cannot describe, so that the collector has to read its pack. */
+/** Marks a change that a note cannot describe. The garbage collector has to read that change's pack. */
 export const UNNOTED = -1;
 
 /**
- * Summarizes which versions a run of consecutive packs replaces. Without these notes the collector would have to read
- * all history back, at half the CPU cost of the original puts.
+ * Writes notes that list which versions a run of packs replaces. (A pack is one record with the changes of eight
+ * revisions.) Without the notes, the garbage collector would have to read all history, which takes half as much CPU
+ * time as writing it did.
  *
- * The notes are stored under the empty key at the first pack's second revision, which no change can use. A separate key
- * prefix would make LevelDB's tables overlap and cause compactions.
+ * The notes are stored like a change of the empty key at the run's second revision. That revision is packed, so no real
+ * change uses this record key. A separate key prefix would make LevelDB's tables overlap and cause compactions.
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
@@ -75,7 +76,6 @@ export function isNote(key: Buffer, record: Buffer): boolean {
 /** Decodes a notes record, which describes consecutive packs. */
 export class NotedPacks {
   readonly #note: Buffer;
-  /** The first revision of the first pack. */
   readonly first: number;
   readonly length: number;
 

@@ -1,14 +1,14 @@
 import type { DatabaseBatch } from "./database.js";
 import { invariant } from "../bytes/errors.js";
 
-/** The pool size. Normally one batch is being filled and one written, and the collector uses a few more. */
+/** Normally one batch is being filled and one is being written. The garbage collector uses a few more. */
 const SPARES_MAX = 4;
 /** Larger batches are not pooled, because a batch never shrinks its memory. */
 const SPARE_BYTES_MAX = 1024 * 1024;
 
 /**
- * The private API of a classic-level chained batch, as documented by abstract-level. The public API allows only one
- * write per batch, and the native memory is then held until V8 gets around to collecting the small wrapper object.
+ * The private API of a classic-level chained batch, as documented by abstract-level. The public API cannot reuse a
+ * batch, and a used batch keeps its native memory until V8 happens to collect the small wrapper object.
  */
 export interface NativeBatch {
   /** Detaches the batch from the database, which otherwise keeps a reference to it. */
@@ -26,8 +26,8 @@ export interface NativeBatchSource {
 }
 
 /**
- * Returns true if the batch implements the private API itself. A future classic-level might not, and the inherited
- * `_put` would then silently do nothing.
+ * Returns true if the batch's own class implements the private API. If a future classic-level drops that API, the
+ * inherited `_put` would silently do nothing.
  */
 export function isReusable(batch: object): batch is NativeBatch {
   const own: object = Object.getPrototypeOf(batch);
@@ -85,7 +85,6 @@ class ReusedBatch implements DatabaseBatch {
     this.#open()._del(key);
   }
 
-  /** A batch whose write fails is not returned to the pool. */
   async write(options: { sync: boolean }): Promise<void> {
     const native = this.#open();
     this.#native = null;

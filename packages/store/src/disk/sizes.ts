@@ -2,7 +2,6 @@ import type { Database } from "./database.js";
 import { ALL_CHANGES, ALL_LATEST } from "../record/record-keys.js";
 
 export interface StoreSizes {
-  /** The number of live keys. */
   readonly keys: number;
   /** The approximate disk size of the sorted tables, which hold the latest versions. */
   readonly latestBytes: number;

@@ -15,12 +15,12 @@ import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
 
 /**
- * Combines LevelDB, which holds the changes, with the `SortedTables`, which hold the latest versions.
+ * Combines LevelDB, which holds the changes, with the `SortedTables`, which hold the latest version of each key.
  *
- * Change keys only ascend, so LevelDB moves their tables down its levels without rewriting them. Each flush of latest
- * versions spans the whole key space, which would be LevelDB's worst case.
+ * Changes suit LevelDB because they are written in key order, so its tables never need rewriting. Latest versions do
+ * not, because each flush of them spans the whole key space and would overlap every existing table.
  *
- * A batch writes to only one of the two, and a power loss affects each independently (S1).
+ * A batch writes to only one of the two databases, and a power loss affects each database independently (S1).
  */
 export class SplitDatabase implements Database {
   readonly #changes: LevelDatabase;
@@ -143,7 +143,7 @@ class SplitBatch implements DatabaseBatch {
   }
 }
 
-/** Iterates over the changes and then the latest versions, which sort after them. Both show the same moment. */
+/** Iterates over the changes and then over the latest versions. Both iterators were opened at the same moment. */
 class SplitIterator implements DatabaseIterator {
   readonly #changes: DatabaseIterator;
   readonly #latest: DatabaseIterator;

@@ -7,13 +7,13 @@ import { MARK } from "../record/record-keys.js";
 import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 
 /**
- * An unsynced batch is written once it reaches this size or this delay. Starting a write costs the event loop 30 to 60
- * µs, as much as a dozen puts. The delay does not affect readers, because the changes are in memory.
+ * An unsynced batch is written once it reaches this size or this age. Batching pays off because starting a write takes
+ * 30 to 60 µs, as long as a dozen puts. Readers do not notice the delay, because the changes are in memory.
  */
 const WRITE_BYTES_MIN = 256 * 1024;
 const WRITE_DELAY_MS = 250;
 
-/** Complete entries that are written to LevelDB as one batch (S5). */
+/** The changes of whole log entries, which are written to LevelDB as one batch (S5). */
 class PendingBatch {
   readonly batch: DatabaseBatch;
   /** The lease index keys added by this batch, by lease. */
@@ -41,15 +41,14 @@ class PendingBatch {
 }
 
 /**
- * Serializes all writes to LevelDB, one batch at a time (S5). Changes that arrive during or shortly after a write go
- * into the next batch. Readers need not wait, because the memtables hold every change that LevelDB lacks.
+ * Serializes all writes to LevelDB, one batch at a time (S5). Changes that arrive during a write go into the next
+ * batch. Readers need not wait for the queue, because the memtables hold every change that LevelDB lacks.
  */
 export class WriteQueue {
   readonly #database: Database;
   readonly #unwrittenBytesMax: number;
   /** Called when a write fails. The store sets it before the first write. */
   onFailure: (error: Error) => void = () => undefined;
-  /** Packs the changes of `#filling`. */
   readonly #changes = new ChangeRun();
   #filling: PendingBatch | null = null;
   #writing: PendingBatch | null = null;
@@ -57,7 +56,6 @@ export class WriteQueue {
   readonly #aside: PendingBatch[] = [];
   /** True between `open` and `handOver`, when `#filling` may end with an incomplete entry. */
   #entryOpen = false;
-  /** The callers of `handedOver` that are waiting for the open entry. */
   #waiting: (() => void)[] = [];
   #writtenRevision: number;
   /** The revision of the last change added to the queue. */
@@ -126,15 +124,15 @@ export class WriteQueue {
     pending.bytes += ref.to - ref.from;
   }
 
-  /** Ends the current pack, because a checkpoint may be taken here and a pack must not span a checkpoint (S3). */
+  /** Ends the current pack (a record of several changes). A pack must not span a checkpoint (S3). */
   cut(): void {
     if (this.#filling !== null) this.#changes.end(this.#filling.batch);
   }
 
   /**
-   * Ends the open entry and schedules its write, immediately if `sync` is set. Returns null if the caller may continue.
-   * Otherwise returns a promise that resolves after the synced write or, without `sync`, once the backlog is within
-   * `unwrittenBytesMax`.
+   * Ends the open entry and schedules its write. With `sync`, the write starts as soon as possible and the returned
+   * promise resolves when it is durable. Without `sync`, a promise is returned only if the backlog exceeds
+   * `unwrittenBytesMax`, and it resolves when the backlog has shrunk. Null means that the caller need not wait.
    */
   handOver(sync: boolean): Promise<void> | null {
     this.#endEntry();
@@ -164,9 +162,9 @@ export class WriteQueue {
   }
 
   /**
-   * Like `writeAside`, but flushes before and after, so that the batch gets its own table. If keys among old records
-   * shared a table with the newest changes, LevelDB would compact all tables in between, which is most of its data.
-   * LevelDB reports a flush error only on the next write (S2).
+   * Like `writeAside`, but flushes LevelDB before and after, so that the batch gets its own table. Use it for batches
+   * that change old records. A table with both old and new keys would overlap almost all other tables, and LevelDB
+   * would compact them all. LevelDB reports a flush error only on the next write (S2).
    */
   writeIsolated(batch: DatabaseBatch): Promise<void> {
     const pending = new PendingBatch(batch);
@@ -176,7 +174,7 @@ export class WriteQueue {
 
   /**
    * Performs a synced write after all queued entries, so that LevelDB reports any pending error. If no changes are
-   * waiting, it deletes a nonexistent record.
+   * queued, the write deletes a nonexistent record.
    */
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();

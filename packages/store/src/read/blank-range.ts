@@ -4,11 +4,11 @@ import { latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
 /**
- * Returns true if the memtables and tables have no record in the range, not even a deletion. A removal that has not
- * been merged away also counts as a record, so the check reads at most one block per table.
+ * Returns true if the memtables and tables have no record in the range, not even a deletion. Tombstones in the tables
+ * also count as records. The check never has to skip over them, so it reads at most one block per table.
  */
 export async function isBlank({ database, memtables }: ScanSource, range: KeyRange): Promise<boolean> {
-  // One entry may call this a thousand times, and in-memory results would never yield to the event loop (C5).
+  // One log entry may call this a thousand times. If no call needs the disk, only this line yields (C5).
   if (!isTimeLeft()) await scanTurn(true);
   if (memtables.scan(range, "ascending").head() !== null) return false;
   const records = database.latest({ ...latestIn(range), reverse: false, isLong: false });

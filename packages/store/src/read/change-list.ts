@@ -8,7 +8,7 @@ import { changesIn, userKeyOf } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
-/** Reading from memory does not yield, so a revision with more changes than this is read from LevelDB (C5). */
+/** A revision with more changes is read from LevelDB, because reading from memory never yields (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
 type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; readonly floor: number };
@@ -30,8 +30,8 @@ export interface ChangeList {
 }
 
 /**
- * Lists the changes from `fromRevision` up to the current `revision`. One call reads either LevelDB or, for changes
- * that are not written yet, memory.
+ * Lists the changes from `fromRevision` up to the current `revision`. A call reads from LevelDB or, if LevelDB does not
+ * have `fromRevision` yet, from memory. It never combines the two sources.
  */
 export async function listChanges(
   source: ChangesSource,
@@ -56,7 +56,7 @@ function unwrittenChanges(
 ): ChangeList | null {
   const list = new WholeRevisions(limit);
   for (const version of source.memtables.since(fromRevision)) {
-    // Changes that an entry is writing ahead are not visible yet.
+    // Higher revisions belong to an entry that is still being written, and must stay invisible.
     if (version.modRevision > revision) break;
     if (version.sub >= UNWRITTEN_CHANGES_MAX) return null;
     if (!list.add(changeOf(version, Buffer.from(version.key, "latin1")))) return list.cut();
@@ -103,7 +103,7 @@ class WholeRevisions {
   readonly changes: Change[] = [];
   readonly #limit: ChangesLimit;
   #bytes = 0;
-  /** The index of the last revision's first change. */
+  /** The index in `changes` at which the last revision starts. */
   #begin = 0;
 
   constructor(limit: ChangesLimit) {

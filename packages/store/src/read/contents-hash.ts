@@ -13,7 +13,7 @@ import type { Version } from "../record/version.js";
 import { performance } from "../bytes/timers.js";
 
 const FACTS_BYTES = 40;
-/** Lease ids in this range encode a key's own expiry time. Like clients, the hash sees them as "no lease". */
+/** Lease ids in this range encode a key's own expiry time. Clients see them as lease 0, and so does the hash. */
 const DUE_TIMES = { from: 2 ** 51, to: 2 ** 52 } as const;
 /** The keys per step of a background hash. Steps are small because each value may need a disk read. */
 const PACED_KEYS = 32;
@@ -23,7 +23,7 @@ export type Pace = (tookMs: number) => Promise<void>;
 
 const TWO_POW_32 = 2 ** 32;
 
-/** The keys from `start` up to a count of `keysMax` or a size of `bytesMax` (values included), but at least one. */
+/** A run of keys from `start`. It ends at `keysMax` keys or `bytesMax` of keys and values, and has at least one key. */
 export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;
@@ -39,12 +39,12 @@ export interface HashedPart {
 }
 
 /**
- * Returns the hex SHA-256 of the part's live keys at `revision`, in byte order. For each key it hashes the key and
- * value lengths (4 bytes each), the create revision, modify revision, version and lease (8 bytes each, all
- * little-endian), the key and the value. Last comes the first key after the part, if any.
- *
- * The result does not depend on the disk layout, checkpoints, garbage collection or batching, so replicas can compare
- * it. Concurrent writes do not affect it.
+ * Returns the hex SHA-256 of the part's live keys at `revision`, in key order. For each key, the input is:
+ *   - the key length and the value length (4 bytes each, little-endian),
+ *   - the create revision, modify revision, version and lease (8 bytes each, little-endian),
+ *   - the key and the value.
+ * The input ends with the first key after the part, if any. Replicas can compare the result, because it does not depend
+ * on disk layout, garbage collection or concurrent writes.
  */
 export async function hashContents(
   source: MarkSource,
@@ -65,14 +65,14 @@ export async function hashContents(
         if (version === null) continue;
         const { key } = scan.at;
         if (keys >= keysMax || bytes >= bytesMax) {
-          // Hash the next key too. A replica that lacks it would start the next part elsewhere and go undetected.
+          // The next part starts at this key. Hashing it here detects a replica that lacks the key.
           hash.update(key);
           for (const earlier of unmarked) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
         const valued = source.history.withValue(version, key);
         addKey(hash, key, valued);
-        // Expiry marks have no count to check against, and a key that lost its mark would never expire (S13).
+        // A key whose record in the expiry index is lost would never expire, and no other check would notice (S13).
         if (
           isDueTime(version.lease) &&
           source.database.getSync(attachedKey(version.lease, key)) === undefined
@@ -92,8 +92,8 @@ export async function hashContents(
 }
 
 /**
- * Returns the hex SHA-256 of the compaction floor (8 bytes, little-endian) and the small state. For each piece in name
- * order, it hashes the name and data lengths (4 bytes each), the name and the data.
+ * Returns the hex SHA-256 of the compaction floor (8 bytes, little-endian) and the small state. The pieces of the state
+ * are hashed in name order. Each contributes its name length and data length (4 bytes each), its name and its data.
  */
 export async function hashSmallState(state: SmallState, floor: number): Promise<string> {
   const hash = createHash("sha256");

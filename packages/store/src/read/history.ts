@@ -28,7 +28,7 @@ export class History {
     let version = latest;
     while (version.modRevision > revision) {
       const older = stepBack(version, revision);
-      // Version 1 has no predecessor or follows a deletion, which may have been garbage-collected (S4).
+      // The predecessor of version 1, if any, is a deletion that may have been garbage-collected (S4).
       if (older === 0 || (older <= revision && version.version === 1)) return null;
       version = this.change(version.key, key, older);
     }
@@ -66,13 +66,12 @@ export function readChange(database: Database, name: string, key: Buffer, revisi
   throw missingChange(database.location, key, revision, found);
 }
 
-/** Like `readChange`, but returns null if the change is missing. */
 export function findChange(database: Database, name: string, key: Buffer, revision: number): Version | null {
   try {
     const bytes = database.getSync(changeKey(revision, key));
     return bytes === undefined ? null : decodeRecord(name, bytes, database.location);
   } catch (error) {
-    // Errors from a corrupt pack or from LevelDB do not name the requested key, so it is added here.
+    // Errors from a corrupt record or from LevelDB do not name the requested key, so the key is added here.
     const failure = levelFailure(database.location, error);
     if (!(failure instanceof StoreCorruptError) || failure.keys.length > 0) throw error;
     throw missingChange(database.location, key, revision, `${failure.found} in place of ${failure.expected}`);

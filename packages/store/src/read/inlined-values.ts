@@ -6,7 +6,7 @@ import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
-/** Adds missing values to `L` records while tables are merged, which speeds up ranges that are read often. */
+/** Copies values from the history into the sorted tables during a merge, so that later scans need not look them up. */
 export class InlinedValues implements EntryFiller {
   bytes: Buffer = Buffer.alloc(0);
   readonly offsets = new EntryOffsets();
@@ -36,7 +36,7 @@ export class InlinedValues implements EntryFiller {
     return true;
   }
 
-  /** Returns null if the change is gone, which is normal for a superseded record. Readers detect a real loss. */
+  /** Returns null if the change is missing. That is normal for an old version, and readers detect real losses. */
   #valueOf(source: Buffer, from: number, to: number, revision: number): ValueRef | null {
     const { database, latest } = this.#source;
     const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));

@@ -20,7 +20,7 @@ export interface LeaseSpan {
   readonly to: number;
 }
 
-/** A key and the lease that it is attached to. */
+/** A record of the lease index: a key and the lease that it is attached to. */
 export interface LeaseMark {
   readonly lease: number;
   readonly key: Uint8Array;
@@ -30,7 +30,6 @@ export interface LeaseMark {
 export interface LeaseMarks {
   /** The marks, ordered by lease and then by key. */
   readonly marks: readonly LeaseMark[];
-  /** True if the list was truncated by the limit. */
   readonly more: boolean;
 }
 
@@ -72,8 +71,9 @@ export async function listLeaseMarks(
 }
 
 /**
- * Rechecks a lease mark that a point lookup did not find. The miss may be harmless: the mark may have been queued, the
- * key may have changed, or LevelDB 1.20 may have found an older tombstone first.
+ * Checks again for a lease mark that a point lookup did not find. The miss may be harmless, because the mark may still
+ * have been in the write queue, or the key may have changed. LevelDB 1.20 can also let an old tombstone hide the mark
+ * from a point lookup, but not from an iterator.
  * @throws {StoreCorruptError} `version` is still the latest and has no mark (S13).
  */
 export async function expectMark({ database, latest, queue }: MarkSource, version: Version): Promise<void> {

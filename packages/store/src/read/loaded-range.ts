@@ -27,7 +27,6 @@ export interface LoadedKey {
 /** The live keys of a range in key order, preloaded for a log entry that reads the range. */
 export type LoadedRange = readonly LoadedKey[];
 
-/** The keys of a lease. `more` is true if the list was truncated. */
 export interface LeaseKeys {
   readonly keys: readonly Uint8Array[];
   readonly more: boolean;
@@ -50,7 +49,7 @@ export async function loadRange(source: ScanSource, range: KeyRange, revision: n
   }
 }
 
-/** Loads the keys attached to a lease and holds their versions. No entry may be applied until it resolves. */
+/** Loads a lease's keys and keeps their versions in memory. No log entry may be applied until this resolves. */
 export async function loadLease(
   source: ScanSource & { readonly latest: LatestVersions },
   lease: number,
@@ -64,7 +63,7 @@ export async function loadLease(
   const attached = new Map<string, Version>();
   const add = (key: Buffer): void => {
     const version = latest.get(key);
-    // The key was detached since, or a LevelDB compaction dropped the mark's tombstone and revived the mark.
+    // The index record may be stale. The key may have been detached, or LevelDB may have revived a deleted record.
     if (version?.lease !== lease) return;
     latest.hold(version);
     attached.set(version.key, version);

@@ -11,7 +11,6 @@ export interface RangeSource extends ScanSource {
   readonly scanValueBytesMax: number;
 }
 
-/** The hashes of the keys whose values are being looked up. */
 const HASHES = new Int32Array(VALUES_AT_ONCE);
 
 /** Fetches the values that are too large to be stored in the tables, from the value cache or from LevelDB. */
@@ -60,7 +59,7 @@ export class RangeValues {
     entries.setValue(at, value);
   }
 
-  /** Reports the lookups to the tables, which inline the values once there have been enough lookups. */
+  /** Reports the number of lookups. After enough lookups, the values are copied into the tables. */
   report(scan: LatestScan): void {
     if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
   }
@@ -68,7 +67,8 @@ export class RangeValues {
   #read(key: Buffer, revision: number): ValueRef {
     const { history, latest, memtables } = this.#source;
     const read = history.change(key.toString("latin1"), key, revision);
-    // The index starts empty. A scanned version is still the latest if none is in memory and no flush has happened.
+    // Only a key's latest version may enter the key index. The scanned version is still the latest if the key is not in
+    // memory and no memtable has been flushed since the scan began.
     if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null)
       latest.keepScanned(read);
     else latest.keepValue(read);

@@ -18,7 +18,6 @@ export interface RangeQuery {
   readonly limit?: number;
   /** The key order. The default is ascending. */
   readonly order?: Order;
-  /** Omits the values. */
   readonly keysOnly?: boolean;
   /** Counts all matching keys, ignoring `limit` and `maxBytes`, and returns no entries. */
   readonly countOnly?: boolean;
@@ -28,7 +27,7 @@ export interface RangeQuery {
   readonly maxCreateRevision?: number;
   /** True if applying a log entry depends on this read, which then has priority over other reads. */
   readonly isForEntry?: boolean;
-  /** A shareable budget of keys that may be scanned but not returned. The read stops when it drops below 0. */
+  /** The number of keys that the read may skip. The read stops when `left` drops below 0. Reads may share it. */
   readonly skips?: { left: number };
   /** The maximum total size of keys and values. At least one entry is returned regardless. */
   readonly maxBytes?: number;
@@ -37,7 +36,6 @@ export interface RangeQuery {
 }
 
 interface RangeSummary {
-  /** The revision that was read. */
   readonly revision: number;
   /** True if the result was truncated, for example by `limit` or `maxBytes`. */
   readonly more: boolean;
@@ -80,25 +78,25 @@ export async function readRange(
   }
 }
 
-/** Collects the entries of a scan. It takes several keys first, and then looks up their values together. */
+/** Collects the entries of a scan. Keys are taken in groups, so that their values can be looked up together. */
 class RangeReader {
   readonly entries: KeyValueList;
   readonly values: RangeValues;
   readonly limit: number;
-  /** The number of keys that have matched so far. */
   count = 0;
   readonly #source: RangeSource;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
-  /** The revision filter, or null if every key matches. */
   readonly #matches: ((facts: KeyMetadata) => boolean) | null;
   readonly #countOnly: boolean;
   readonly #keysOnly: boolean;
   readonly #maxBytes: number;
   readonly #skips: { left: number } | null;
-  /** The number of keys to take before fetching values. It is 1 if reading ahead would have side effects (F1). */
+  /**
+   * The number of keys per group. It is 1 with `onFound` or `skips`, which must not see keys beyond the result (F1).
+   */
   readonly #aheadMax: number;
-  /** The number of entries that have their values. `#bytes` is their total size. */
+  /** The number of entries whose values have been fetched, and the total size of those entries. */
   #complete = 0;
   #bytes = 0;
   #lacksValues = false;
@@ -143,7 +141,7 @@ class RangeReader {
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // An older version's value is read immediately and may be large, so its size is checked before continuing.
+    // The value of an older version was just read and may be large, so in that case `maxBytes` is checked now.
     if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);
@@ -186,7 +184,9 @@ const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0
 /** The reused result for a value that is stored inside its record. */
 const INLINE: MutableValueRef = { ...NO_VALUE };
 
-/** Returns the value of `older` if given, otherwise the scanned record's value, or null if that needs a lookup. */
+/**
+ * Returns the value of `older` if it is given. Otherwise returns the scanned record's value, or null if it has none.
+ */
 function availableValue(
   { history }: ScanSource,
   scanned: ScannedKey,
@@ -201,7 +201,6 @@ function availableValue(
   return INLINE;
 }
 
-/** Builds a `KeyValue` with a copy of the value. */
 export function valued(source: Pick<ScanSource, "history">, found: Version, key: Buffer): KeyValue {
   return keyValueOf(found, key, source.history.valueOf(found, key));
 }
@@ -211,7 +210,6 @@ export function keyValueOf(found: KeyMetadata, key: Uint8Array, value: Uint8Arra
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-/** Returns the query's revision filter, or null if it has none. */
 function matcherOf(query: RangeQuery): ((facts: KeyMetadata) => boolean) | null {
   const { minModRevision = 0, minCreateRevision = 0 } = query;
   const { maxModRevision = Number.MAX_SAFE_INTEGER, maxCreateRevision = Number.MAX_SAFE_INTEGER } = query;

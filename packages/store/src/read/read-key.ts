@@ -21,12 +21,10 @@ export function readKey(source: KeySource, key: Uint8Array, revision: number): K
   const found = aliveBy(history, newest, bytes, revision);
   if (found === null) return null;
   const version = history.withValue(found, bytes);
-  // Cache the value for the next read.
   if (version !== found && found === newest) latest.keep(version);
   return valued(source, version, bytes);
 }
 
-/** Like `readKey`, but returns an empty value. */
 export function peekKey({ latest, history }: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
   const found = aliveBy(history, latest.get(bytes), bytes, revision);

@@ -1,4 +1,4 @@
-/** Tracks the revisions pinned by reads, which the collector must preserve, and the number of open snapshots. */
+/** Counts open snapshots and tracks the revisions in use by reads, so that the garbage collector keeps their data. */
 export class RevisionPins {
   readonly #pins = new Set<{ readonly revision: number }>();
   #lowest = Number.POSITIVE_INFINITY;
@@ -6,7 +6,6 @@ export class RevisionPins {
   /** Called when a pin is released or a snapshot is closed. */
   onRelease: () => void = () => undefined;
 
-  /** The lowest pinned revision, or Infinity if there is none. */
   get lowest(): number {
     return this.#lowest;
   }
@@ -31,13 +30,12 @@ export class RevisionPins {
     this.#lowest = Math.min(this.#lowest, revision);
     return () => {
       if (!this.#pins.delete(pin)) return;
-      // The minimum is cached because the collector asks for it after every read, and there may be thousands of pins.
+      // The minimum is cached because the collector needs it after every read, and there may be thousands of pins.
       if (revision === this.#lowest) this.#lowest = this.#findLowest();
       this.onRelease();
     };
   }
 
-  /** Pins `revision` while `read` runs. */
   async during<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     const release = this.hold(revision);
     try {

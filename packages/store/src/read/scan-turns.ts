@@ -1,11 +1,10 @@
 import { nextTick, performance, queueMicrotask, setImmediate } from "../bytes/timers.js";
 
-/** The time that all scans together may use per event-loop turn. It bounds how long they delay a heartbeat (C5). */
+/** The time that all scans together may use per event-loop turn. This limits how long a heartbeat is delayed (C5). */
 const TURN_MS = 2;
 
 /** The time at which scanning began in this event-loop turn, or null if it has not begun. */
 let beganMs: number | null = null;
-/** The queue of scans that are waiting to run. */
 const waiting: (() => void)[] = [];
 let isServing = false;
 
@@ -19,8 +18,8 @@ export function isTimeLeft(): boolean {
 }
 
 /**
- * Resolves in a later event-loop turn, when the caller may run one step. `hasPriority` jumps the queue. It is for scans
- * that a log entry needs, because all writes wait behind that entry.
+ * Resolves in a later event-loop turn, when the caller may run one step of its scan. A scan with `hasPriority` goes to
+ * the front of the queue. Scans for a log entry have priority, because all writes wait behind that entry.
  */
 export function scanTurn(hasPriority: boolean): Promise<void> {
   return new Promise((resolve) => {
@@ -45,7 +44,7 @@ function serve(): void {
   wakeNext();
 }
 
-/** Wakes scans one at a time while time is left. A scan runs in microtasks, so `nextTick` fires after its step. */
+/** Wakes scans one at a time while time is left. A step runs in microtasks, so `nextTick` fires once it is done. */
 function wakeNext(): void {
   const first = waiting.shift();
   if (first === undefined) {

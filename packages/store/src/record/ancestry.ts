@@ -1,8 +1,9 @@
 import type { Version } from "./version.js";
 
 /**
- * Returns the next revision to visit on the way from `from` back to `revision`. That is the oldest root above
- * `revision`, or otherwise the previous version (0 if there is none). The walk takes O(log n) steps, see `Predecessor`.
+ * Takes one step back through a key's versions, from `from` towards `revision`, and returns the revision to read next.
+ * The step follows the longest shortcut in `roots` that stays above `revision`. If there is none, it goes to the
+ * previous version (0 for none). The whole walk takes O(log n) steps, see `Predecessor`.
  */
 export function stepBack(from: Version, revision: number): number {
   const { roots } = from;

@@ -2,14 +2,13 @@ import { CHANGE_PREFIX_BYTES, revisionOfChange } from "./record-keys.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 
 /**
- * The number of revisions in a pack, which starts at a multiple of this number. Larger packs do not make puts
- * measurably faster, and reading one uncached version reads its whole pack.
+ * A pack is one LevelDB record with the changes of this many revisions, starting at a multiple of this number. Larger
+ * packs would not make puts measurably faster, and would slow down reads, which always load a whole pack.
  */
 export const PACK_REVISIONS = 8;
 
 /**
- * Each change is preceded by three uint32s: the header length times 256 plus PACKED, the user key length, and the total
- * length including these 12 bytes.
+ * Each change starts with three uint32s: `(header length << 8) | PACKED`, the user key's length, and the total length.
  */
 export const LENGTHS_BYTES = 12;
 const KEY_BYTES_AT = 4;
@@ -18,7 +17,7 @@ const WHOLE_AT = 8;
 export const PACKED = 0x80;
 const HEADER_SHIFT = 8;
 
-/** The offsets of a change's parts: lengths, record key (ending in the user key), header and value. It is reusable. */
+/** A reusable view of one change. Its parts are the lengths, record key (ending in the user key), header and value. */
 export class ChangeRef {
   bytes: Buffer = Buffer.alloc(0);
   from = 0;
@@ -28,7 +27,6 @@ export class ChangeRef {
   valueFrom = 0;
   to = 0;
 
-  /** Reads the offsets of the change that starts at `at`. */
   read(bytes: Buffer, at: number): void {
     this.bytes = bytes;
     this.from = at;
@@ -48,7 +46,6 @@ export class ChangeRef {
     writeUint32(bytes, at + WHOLE_AT, this.to - at);
   }
 
-  /** A view of the user key. */
   get key(): Buffer {
     return this.bytes.subarray(this.keyFrom, this.headerFrom);
   }

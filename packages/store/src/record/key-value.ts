@@ -22,7 +22,7 @@ export interface Change {
   readonly key: Uint8Array;
   /** The value, or empty for a delete. It may be a view of a shared buffer, so copy it to modify or keep it. */
   readonly value: Uint8Array;
-  /** This field, `version` and `lease` are 0 for a delete. */
+  /** `createRevision`, `version` and `lease` are 0 for a delete. */
   readonly createRevision: number;
   readonly version: number;
   readonly lease: number;
@@ -33,8 +33,8 @@ export interface Change {
 /** Converts a version, whose value must be in memory, to a `Change`. */
 export function changeOf(version: Version, key: Uint8Array): Change {
   const { modRevision, sub, createRevision, lease, source, valueStart, valueEnd } = version;
-  // `previous` may refer to a deletion on one replica and be 0 on another that has garbage-collected it. The version
-  // number is the same on all replicas.
+  // `previous` cannot tell whether the key existed: it may refer to a deletion on one replica, and be 0 on a replica
+  // that has garbage-collected the deletion. The version number is the same on all replicas.
   const existed = version.version !== 1;
   return {
     revision: modRevision,

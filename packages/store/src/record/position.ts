@@ -1,4 +1,4 @@
-/** The progress of a store, which entries advance and checkpoints record. It is the same on all replicas. */
+/** The progress of a store. Replicas that have applied the same log entries have the same position. */
 export interface Position {
   /** The index of the last applied log entry, or 0. */
   readonly index: number;
@@ -6,7 +6,6 @@ export interface Position {
   readonly revision: number;
   /** The compaction floor, which is the oldest readable revision (S8). It is 0 before the first compaction. */
   readonly floor: number;
-  /** The number of live keys. */
   readonly keys: number;
 }
 

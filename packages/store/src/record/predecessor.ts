@@ -7,11 +7,9 @@ import type { CheckpointMarks } from "./version.js";
 const NUMBERS_MAX = 12;
 const READER = new VarintReader();
 
-/** The new version that a change creates. */
 export interface NextVersion {
   readonly modRevision: number;
   readonly sub: number;
-  /** False for a deletion. */
   readonly isPut: boolean;
   readonly lease: number;
 }
@@ -41,7 +39,7 @@ export class Predecessor {
   #rootsFrom = 0;
   #otherRootsFrom = 0;
   #rootsTo = 0;
-  /** Up to two pairs of (checkpoint revision, base). Unused pairs are -1. */
+  /** Up to two pairs of (checkpoint revision, base), see `#basesFor`. Unused pairs are -1. */
   readonly #bases = [-1, -1, -1, -1];
 
   /** Resets the object to describe a key that has no version. */
@@ -129,9 +127,9 @@ export class Predecessor {
   }
 
   /**
-   * Returns the number of bases that the next version must store. A base is the key's newest revision at or below a
-   * checkpoint, or 0. Each version must identify its bases on its own, because a crash may lose any of the versions in
-   * between (S1). A base that equals `previous` is not stored.
+   * Returns the number of bases that the next version must store. A base is the revision that the key had at a
+   * checkpoint, and a rollback restores it. Every version stores its own bases, because a crash may lose any other
+   * version written since the checkpoint (S1). A base is omitted if it equals the version's `previous` field.
    */
   #basesFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;

@@ -4,10 +4,10 @@ import type { KeyRange } from "../bytes/key-range.js";
  * The key layout of LevelDB and the sorted tables (see docs/internals/storage-format.md). The user key always comes
  * last, unescaped, after a fixed-length prefix. Keys are therefore unambiguous and sort in user key order (S7).
  */
-export const ATTACHED = 0x41; // A
-const BARRIER = 0x42; // B
-export const CHANGE = 0x48; // H
-export const LATEST = 0x4c; // L
+export const ATTACHED = 0x41; // "A": the lease index
+const BARRIER = 0x42; // "B": see BARRIER_KEY
+export const CHANGE = 0x48; // "H": the history of changes
+export const LATEST = 0x4c; // "L": the latest version of each key
 
 const TWO_POW_32 = 2 ** 32;
 const NUMBERED_PREFIX_BYTES = 9;
@@ -23,17 +23,17 @@ export interface RecordRange {
 
 const MARKED = 0x82;
 /**
- * The value of a record whose key holds all the information. It is not empty, because classic-level 3.0 leaks 32 bytes
- * for each empty value. Earlier releases did write empty marks.
+ * The value of a record that needs no value. It is not empty, because classic-level 3.0 leaks 32 bytes for each empty
+ * value. Stores written by earlier releases do contain empty marks.
  */
 export const MARK = Buffer.from([MARKED]);
 
-/** Returns true if a change record is a removal mark. No version record starts with MARKED (see record.ts). */
+/** Returns true if a MARK has replaced this change record. A real change never starts with MARKED (see record.ts). */
 export function isMark(record: Buffer): boolean {
   return record.length === 0 || record[0] === MARKED;
 }
 
-/** Written with `sync` after a flush, to make LevelDB report errors (S2). It is used only without other writers. */
+/** A dummy key. Writing it after a flush makes LevelDB report flush errors (S2). No other writer may be active. */
 export const BARRIER_KEY = Buffer.from([BARRIER]);
 
 /** This range sorts after every key, so compacting it only flushes LevelDB's write buffer (S2). */
@@ -54,7 +54,6 @@ export const ALL_ATTACHED: RecordRange = { gte: Buffer.from([ATTACHED]), lt: Buf
 export const ALL_LATEST: RecordRange = { gte: Buffer.from([LATEST]), lt: Buffer.from([LATEST + 1]) };
 export const ALL_CHANGES: RecordRange = { gte: Buffer.from([CHANGE]), lt: Buffer.from([CHANGE + 1]) };
 
-/** Returns the range of `L` records for a range of user keys. */
 export function latestIn(range: KeyRange): RecordRange {
   const { start, end } = range;
   return { gte: latestKey(start), lt: end === null ? Buffer.from([LATEST + 1]) : latestKey(end) };
@@ -71,7 +70,6 @@ export function changeKey(revision: number, key: Buffer): Buffer {
   return numberedKey(CHANGE, revision, key);
 }
 
-/** Returns the lease index key that marks `key` as attached to `lease`. */
 export function attachedKey(lease: number, key: Buffer): Buffer {
   return numberedKey(ATTACHED, lease, key);
 }
@@ -81,7 +79,6 @@ export function changesIn(from: number, to: number): RecordRange {
   return { gte: numberedKey(CHANGE, from, NO_KEY), lt: numberedKey(CHANGE, to, NO_KEY) };
 }
 
-/** Returns the range of the changes above `revision`. */
 export function changesAfter(revision: number): RecordRange {
   return { gte: numberedKey(CHANGE, revision + 1, NO_KEY), lt: Buffer.from([CHANGE + 1]) };
 }
@@ -91,7 +88,6 @@ export function attachedTo(lease: number): RecordRange {
   return { gte: numberedKey(ATTACHED, lease, NO_KEY), lt: numberedKey(ATTACHED, lease + 1, NO_KEY) };
 }
 
-/** Returns a view of the user key in an `L` key. */
 export function keyOfLatest(record: Buffer): Buffer {
   return record.subarray(LATEST_PREFIX_BYTES);
 }
@@ -105,7 +101,7 @@ export function userKeyOf(record: Buffer): Buffer {
 export function revisionOfChange(record: Buffer, at = 0): number {
   const high = record.readUInt32BE(at + 1);
   const low = record.readUInt32BE(at + 5);
-  // Skipping the multiplication keeps the result, and everything computed from it, a small integer in V8.
+  // Skipping the multiplication lets V8 represent the result as a small integer instead of a double.
   return high === 0 ? low : high * TWO_POW_32 + low;
 }
 
@@ -129,7 +125,7 @@ function writePrefix(target: Buffer, at: number, kind: number, number: number): 
   return at + NUMBERED_PREFIX_BYTES;
 }
 
-/** Writes the low 32 bits, big-endian. Every put calls this twice, and `writeUInt32BE` is several times slower. */
+/** Writes the low 32 bits, big-endian. This is a hot path, and `writeUInt32BE` is several times slower. */
 function writeHalf(target: Buffer, at: number, half: number): void {
   target[at] = half >>> 24;
   target[at + 1] = half >>> 16;

@@ -4,8 +4,8 @@ import { NONE } from "./version.js";
 import type { Version } from "./version.js";
 
 /**
- * The encoding of a version (see docs/internals/storage-format.md). A latest version (`L`) and a change (`H`) use the
- * same bytes, except that `L` omits values larger than `inlineValueBytesMax`.
+ * The encoding of a version (see docs/internals/storage-format.md). A key's latest version (an `L` record) has the same
+ * bytes as its change in the history, except that the `L` record omits a value larger than `inlineValueBytesMax`.
  */
 export const DELETED = 0x01;
 const VALUE_ELSEWHERE = 0x02;
@@ -59,12 +59,11 @@ export function encodeHeader(
   return at;
 }
 
-/** Sets the header flag which says that the value is not stored in this record. */
 export function markValueElsewhere(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) | VALUE_ELSEWHERE;
 }
 
-/** Adds a change to the batch with the `FOLLOWED` flag set. The batch copies it, and `record` is then restored. */
+/** Adds a change to the batch with the `FOLLOWED` flag set. The batch makes a copy, so `record` ends up unchanged. */
 export function putFollowed(
   batch: { put(key: Buffer, value: Buffer): unknown },
   key: Buffer,
@@ -98,7 +97,6 @@ export function modRevisionOf(bytes: Buffer, from: number): number {
   return READER.next();
 }
 
-/** A newly decoded version, which its creator may still modify. */
 export type MutableVersion = { -readonly [Field in keyof Version]: Version[Field] };
 
 /** A decoded record header. Instances are reused to avoid allocations. */
@@ -111,7 +109,7 @@ export class RecordHeader {
   lease = 0;
   previous = 0;
   rank = 0;
-  /** The offset of the roots, and the number of varints in the roots and in the bases that follow them. */
+  /** The offset of the roots, the number of varints in the roots, and the number of varints in the bases after them. */
   rootsFrom = 0;
   rootNumbers = 0;
   baseNumbers = 0;

@@ -1,9 +1,6 @@
 import { InvariantViolation } from "../bytes/errors.js";
 
-/**
- * One version of a key, created by a put or a delete. `bases` is local to this replica, which needs it to roll back to
- * a checkpoint. The value is a range of `source`, so that a version does not need its own buffer.
- */
+/** One version of a key, created by a put or a delete. Its value is the range [valueStart, valueEnd) of `source`. */
 export interface Version {
   /** The key's bytes as a latin1 string, so that it can be used as a `Map` key. */
   readonly key: string;
@@ -21,10 +18,12 @@ export interface Version {
   readonly rank: number;
   /** Shortcuts to older versions, as (rank, revision) pairs, newest first. See `Predecessor`. */
   readonly roots: readonly number[];
-  /** The key's revisions at recent checkpoints, as (checkpoint revision, base) pairs. See `Predecessor`. */
+  /**
+   * Pairs of (checkpoint revision, the key's revision at that checkpoint), for rollback. They differ between replicas.
+   */
   readonly bases: readonly number[];
   readonly source: Buffer;
-  /** -1 when the value is only in the change record. */
+  /** -1 if the value was not loaded and must be read from the history. */
   readonly valueStart: number;
   readonly valueEnd: number;
 }

@@ -15,7 +15,6 @@ export class EtcdTrailer {
     this.#bytes += bytes.length;
   }
 
-  /** Returns the trailer for the bytes added so far. */
   bytes(): Buffer {
     const zeros = Buffer.alloc((SECTOR_BYTES - (this.#bytes % SECTOR_BYTES)) % SECTOR_BYTES);
     return Buffer.concat([zeros, this.#hash.copy().update(zeros).digest()]);
