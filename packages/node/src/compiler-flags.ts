@@ -1,9 +1,9 @@
-// V8 compiles hot code on other threads, at a cost that only a heavy load repays. So a node begins with cheap settings, and
-// switches for good once it has served a heavy load.
+// Aggressive JIT compilation costs CPU time and pays off only under heavy load. A node therefore starts with cheap V8
+// settings, and switches permanently when it first sees a heavy load.
 import { setFlagsFromString } from "node:v8";
 import { Periodic } from "./pace/periodic.js";
 
-/** A node is under heavy load once it serves 4,000 reads and writes a second. Kubernetes makes a few hundred. */
+/** Heavy load means at least 4,000 requests per second. A Kubernetes cluster typically sends a few hundred. */
 const CHECK_MS = 250;
 const HEAVY_PER_CHECK = 1_000;
 
@@ -12,16 +12,16 @@ export interface CompilerFlags {
   readonly heavy: readonly string[];
 }
 
-/** A put runs through about a hundred small functions, so V8 may inline four times as much in all, and callees twice as large. */
+/** A put runs through about a hundred small functions, so it benefits from higher inlining limits. */
 const INLINING = ["--max-inlined-bytecode-size-cumulative=4000", "--max-inlined-bytecode-size=1000"];
 
-/** V8 prints an error for a flag that it does not know, so each version gets only flags that it has. */
+/** V8 prints an error for an unknown flag, so each Node.js version gets only the flags that it supports. */
 export function compilerFlags(nodeVersion: string): CompilerFlags {
   const major = Number.parseInt(nodeVersion, 10);
-  // Node.js 20 has only the slow optimizing compiler. These flags start it four times as early, and compile loops once.
+  // Node.js 20 has only the slow optimizing compiler. These flags start it earlier and turn off loop peeling.
   if (major === 20)
     return { light: [], heavy: [...INLINING, "--interrupt-budget=16000", "--no-turbo-loop-peeling"] };
-  // Node.js 24 also has Maglev, which is cheap enough for code that runs only once for each batch or heartbeat.
+  // Node.js 24 also has the Maglev compiler, which is cheap enough to use early, even under light load.
   const early = ["--invocation-count-for-maglev=50", "--minimum-invocations-after-ic-update=50"];
   return { light: major === 24 ? early : [], heavy: INLINING };
 }

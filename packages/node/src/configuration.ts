@@ -1,4 +1,4 @@
-/** A node's settings and their parsers. This entry point loads twenty times faster than the node itself. */
+/** Exports a node's settings and their parsers. This module loads twenty times faster than the whole node. */
 export { exitCodeOf } from "./base/errors.js";
 export type { Knob } from "./settings/knob.js";
 export { KNOBS } from "./settings/knobs.js";

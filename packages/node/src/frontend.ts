@@ -145,7 +145,6 @@ export class Frontend {
     this.#protocols = [...borrowers, ...protocols.map((create) => create(node))];
   }
 
-  /** Starts listening, and returns the bound client address. */
   async listen(): Promise<HostPort> {
     const { address } = this;
     const { listenMetrics = null, statusAccess = "anybody" } = this.#frontend.options;
@@ -169,7 +168,6 @@ export class Frontend {
     this.#native.tellMembers(memberAddresses(this.#frontend.formation));
   }
 
-  /** `leads` is true if this node is the leader. */
   leaderChanged(leader: LeaderHint | null, leads: boolean): void {
     this.#native.tellLeader(leader);
     if (!leads) this.admission.leadershipLost(leader);
@@ -196,7 +194,7 @@ export class Frontend {
     for (const protocol of this.#protocols) protocol.tick?.(nowMs);
   }
 
-  /** True while writes or watches wait for something that only a tick brings. */
+  /** True while a write or a watch needs another tick to make progress. */
   get needsTicks(): boolean {
     return this.admission.isWaiting || this.watches.behind > 0 || this.forwarding.forwarder.isResting;
   }

@@ -12,7 +12,7 @@ export interface Bound {
   readonly peer: HostPort;
 }
 
-/** Logs the node's addresses, and warns about any that other machines are meant to reach but cannot. */
+/** Logs the node's addresses, and warns if an advertised address is unreachable from other machines. */
 export function tellOfListening(
   options: Addresses,
   bound: Bound,

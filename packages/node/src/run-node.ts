@@ -13,14 +13,13 @@ import { visibleLines } from "./base/visible-text.js";
 const STOP_MS = 20_000;
 
 /**
- * Runs a node as the whole process until a signal stops it or it fails. The exit status gives the cause.
+ * Runs a node until a signal stops it or it fails, and then exits the process. The exit status gives the cause.
  * @throws the errors of `startNode`.
  */
 export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}): Promise<never> {
   tuneEngine();
   neverWaitForStandardError();
-  // An uncaught error is a bug. The process must not continue in an unknown state, even during startup or shutdown
-  // (C6).
+  // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
   const crash = new Promise<never>((_resolve, reject) => {
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);

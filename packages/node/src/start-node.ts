@@ -19,12 +19,12 @@ import { logWalEvent } from "./log-lines/wal-events.js";
 import { demandWritable } from "./data-dir/writable-directory.js";
 
 /**
- * Starts a node: locks its directory, recovers its log and listens. The node joins in once its cluster has formed.
- * @throws an error whose `code` `exitCodeOf` maps to an exit status. Nothing is left open in that case.
+ * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
+ * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<Node> {
   const options = withDefaults(given);
-  // This check comes first, because an unmounted mount point is often unwritable too, which would hide the cause.
+  // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);
   checkDataDirectory(options);

@@ -11,7 +11,7 @@ interface Ticked {
   readonly frontend: Frontend;
 }
 
-/** Ticks all parts of a node, as often as the most demanding one needs it. */
+/** Starts the ticker for all parts of a node. It ticks less often while every part is idle. */
 export function startTicks(group: Group, { frontend, space, transport }: Ticked): Ticker {
   const handOver = new HandOver(group);
   return new Ticker({

@@ -14,9 +14,7 @@ import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
 import type { Keys } from "./keys.js";
 
-/**
- * The deepest nesting that etcd allows by default. It protects the stack, since transactions are processed recursively.
- */
+/** Transactions are processed recursively, so nesting is capped at the depth that etcd allows by default. */
 const DEPTH_MAX = 128;
 
 export function checkRange({ key, sort_order: order, sort_target: target }: RangeRequest): void {

@@ -273,10 +273,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
-  /**
-   * Fails the stream, which makes clients reopen their watches. It never reports "no leader", which they treat as
-   * fatal.
-   */
+  /** Fails the stream, so that the client reopens it. Never reports "no leader", which clients treat as fatal. */
   #failStream(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();

@@ -7,7 +7,7 @@ import { refuseUpgrade } from "../net/refuse-upgrade.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
 
-/** This address has no client certificates (C9), so it serves only pages that need no login and checks no passwords. */
+/** This address checks no certificates or passwords (C9), so it serves only the pages that need no login. */
 const PROBES = new Set(
   Object.keys(NEEDS.http).filter((path) => NEEDS.http[path] === "anybody" && path !== "/version"),
 );
@@ -17,7 +17,6 @@ const NOT_HERE = "this address has only /metrics, /health, /ready, /livez and /r
 const CONNECTIONS_MAX = 32;
 
 interface MetricsListenerOptions extends Pick<ConnectionGateOptions, "lines" | "onRequest" | "onTurnedAway"> {
-  /** True if `--status-access` allows unauthenticated access to the metrics. */
   readonly areMetricsOpen: boolean;
 }
 

@@ -7,7 +7,7 @@ const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
 const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
   wire === null ? [] : [{ code, wire }],
 );
-/** Denials are sent as INVALID_ARGUMENT with a mark. They are counted in extra slots after the last error code. */
+/** On the wire, a denial is INVALID_ARGUMENT plus a marker. Denials get their own counters, after the error codes. */
 const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, at) => ({
   code,
   wire: Math.max(...NUMBERED.map(({ wire }) => wire)) + 1 + at,

@@ -2,7 +2,6 @@ import type { Registry } from "prom-client";
 import type { Group } from "../group/group.js";
 import { counter, gauge } from "./read-metric.js";
 
-/** Registers the metrics of reads that are served under the leader lease (R19). */
 export function registerLeaseMetrics(
   registry: Registry,
   group: () => Pick<Group, "leaderLeases" | "leaseReads"> | null,

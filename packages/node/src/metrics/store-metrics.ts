@@ -3,7 +3,7 @@ import type { Store, StoreSizes } from "@raftkv/store";
 import type { Registry } from "prom-client";
 import { gauge } from "./read-metric.js";
 
-/** Registers the store's revisions and sizes. They are all 0 on a witness, which has no store. */
+/** These gauges are all 0 on a witness, which has no store. */
 export function registerStoreMetrics(registry: Registry, store: () => Store | null): void {
   const revisions = (name: string, help: string, read: (store: Store) => number): void => {
     gauge(registry, name, help, () => {

@@ -2,7 +2,6 @@ import type { StateMachine } from "@raftkv/fsm";
 import type { Registry } from "prom-client";
 import { counter, gauge } from "./read-metric.js";
 
-/** Registers the metrics of streams and expiring keys. `machine` returns null while the node has no store. */
 export function registerStreamMetrics(registry: Registry, machine: () => StateMachine | null): void {
   gauge(
     registry,

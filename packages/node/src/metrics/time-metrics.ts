@@ -2,7 +2,6 @@ import type { Registry } from "prom-client";
 import type { LeaderCalendar } from "../group/time/leader-calendar.js";
 import { gauge } from "./read-metric.js";
 
-/** Registers the metrics of the cluster's time (F11). `time` returns null while the node is not serving. */
 export function registerTimeMetrics(registry: Registry, time: () => LeaderCalendar | null): void {
   gauge(registry, "raftkv_clock_alarm", "1 on a leader that finds a member's wall clock wrong", () =>
     (time()?.alarm ?? null) === null ? 0 : 1,

@@ -81,7 +81,7 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** Calls `serve` if the request about members or leadership is allowed. Only the leader authorizes it. */
+  /** Calls `serve` if the client may make this membership or leadership request. Only the leader can decide that. */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;
@@ -94,7 +94,7 @@ export class AuthService {
     };
     if (now === null || need === "anybody") serve();
     else if (!now.group.leads) {
-      // On a deposed leader, an unauthorized change could otherwise stay queued until the node leads again.
+      // Reject the request here. If it were queued, it could run unchecked once this node became the leader.
       if (authority.users()?.enabled === false) serve();
       else requester.refused(requestId, notLeader(now.group.leader));
     } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();

@@ -21,7 +21,6 @@ import type {
   TxnRequest,
 } from "@raftkv/protocol";
 
-/** The requests that are written to the log. */
 export type WriteRequest =
   | PutRequest
   | DeleteRequest
@@ -117,7 +116,6 @@ function sessionEnvelope(request: WriteRequest | AuthChangeRequest, place: Sessi
   }
 }
 
-/** Returns the error message for a write that requires a session, or null if the write does not require one. */
 export function missingSessionMessage(request: WriteRequest): string | null {
   if (request.op === Op.sessionClose || request.op === Op.sessionKeepAlive) {
     return "this operation needs a session, but the frame names none";

@@ -41,7 +41,7 @@ const CUT_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
 const TOO_MANY_PINGS = "it sent too many pings";
-/** Once this many bytes of replies are buffered, they are sent without waiting for the end of the turn. */
+/** Once this many reply bytes are buffered, they are sent without waiting for the end of the event-loop turn. */
 const FLUSH_BYTES = 1024 * 1024;
 /** Frames above this average size are written separately, because joining them would cost more than it saves. */
 const JOINED_BYTES_MAX = 8 * 1024;
@@ -79,7 +79,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
-  /** The number of requests answered in this turn. */
   #answers = 0;
   #closed = false;
   /** True while requests are queued in the inbox. */
@@ -196,7 +195,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#webSocket.bufferedAmount + this.#outbox.bytes;
   }
 
-  /** The approximate number of bytes received of an incomplete message. */
   get partialBytes(): number {
     return this.#isFull ? 0 : this.#keepAlive.partialBytes;
   }
@@ -272,7 +270,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#host.onReplies(this);
   }
 
-  /** Returns true if the connection is closed. A client that keeps sending after that is no longer read (C5). */
+  /** Returns true if the connection is closed. It also pauses the socket, in case the client keeps sending (C5). */
   #isCut(): boolean {
     if (this.#closed) this.#webSocket.pause();
     return this.#closed;

@@ -107,8 +107,8 @@ export class NativeDispatcher {
         );
         return;
       case Op.txn:
-        // In a session, even a read-only transaction goes through the log, because an appender's next batch names it as
-        // its predecessor (F3).
+        // In a session, even a read-only transaction goes through the log, because a later write may name it as its
+        // predecessor (F3).
         if (session === null && request.predecessor === 0 && isReadOnly(request))
           this.#reads.serve(request, requester);
         else this.#write(request, session, requester);
@@ -118,7 +118,6 @@ export class NativeDispatcher {
     }
   }
 
-  /** `hasSpare` is true while the disk has room to keep compacted history for slow readers. */
   tick(nowMs: number, hasSpare: boolean): void {
     this.#reads.tick(nowMs, hasSpare);
   }
@@ -173,7 +172,7 @@ export class NativeDispatcher {
 
   /** Runs the checks that the decoder cannot, so that an invalid command is never proposed (C6). */
   #refusalOf(request: WriteRequest, command: Command, session: SessionPlace | null): RequestRefusal | null {
-    // The decoder has already validated these completely.
+    // The decoder has already validated puts and deletes completely.
     if (request.op === Op.put || request.op === Op.delete) return null;
     const need = session === null ? missingSessionMessage(request) : null;
     if (need !== null) return invalid(need);
@@ -190,8 +189,8 @@ export class NativeDispatcher {
 }
 
 /**
- * Rejects a route to an unknown group, whose keys could be neither read nor written. The state machine cannot do this
- * check, because existing logs with such a change must still produce the same results (F1).
+ * Rejects a route to an unknown group, which would make the route's keys inaccessible. The state machine cannot make
+ * this check, because replaying an old log that contains such a route must give the same result as before (F1).
  */
 function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
   const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);

@@ -11,8 +11,8 @@ interface Delivery {
 }
 
 /**
- * Collects the events for the watches of one connection. Watches that get the same events share a frame, so a thousand watches
- * of one key cost node and client one frame for each put, not a thousand.
+ * Collects the events for one connection's watches. Watches that get the same events share a frame. With a thousand
+ * watches on one key, a put then costs one frame instead of a thousand.
  */
 export class EventFanOut {
   readonly #frameBytes: number;
@@ -21,7 +21,7 @@ export class EventFanOut {
   #deliveries: Delivery[] = [];
   /** The latest delivery that begins with each event. */
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /** The index of each watch's latest delivery. Joining an earlier one would reorder its events (F6). */
+  /** The index of each watch's latest delivery. Adding a watch to an earlier delivery would reorder events (F6). */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 
@@ -58,7 +58,6 @@ export class EventFanOut {
     this.#lastOf.set(watchId, index);
   }
 
-  /** Encodes the pending deliveries as frames, and clears them. */
   take(): readonly PackedFrame[] {
     const deliveries = this.#deliveries;
     this.#deliveries = [];

@@ -17,7 +17,7 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
 ]);
 
 export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
-  // The read path queues reads per requester, so each pair of member and user keeps one requester.
+  // The read path keeps a queue for each requester, so reuse one requester for each member and user.
   const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();
   return (frame, member, user) => {
     const byUser = requesters.get(member) ?? new Map<number, Requester & NativeSink>();
@@ -38,7 +38,7 @@ function requesterOf(member: ForwardingMember, user: number): Requester & Native
     get closed() {
       return member.closed;
     },
-    // The member that the client is connected to enforces the client's limits.
+    // The client's limits are enforced by the forwarding member.
     isBehind: false,
     unsentBytes: 0,
     largeAnswerAtMs: null,

@@ -10,7 +10,7 @@ import { withTimeLeft } from "../service/time-left.js";
 /** The throttle counts an invalid request this many times, because it is costly and does no useful work. */
 const REFUSED_WEIGHT = 8;
 
-/** A frame of this size occupies every node's log and store for milliseconds, so it goes through the throttle. */
+/** A frame of this size takes every node milliseconds to store, so its sender is throttled. */
 const LARGE_FRAME_BYTES = 128 * 1024;
 
 const TOO_LATE: RequestRefusal = {
@@ -24,15 +24,15 @@ export interface InboxOptions {
   readonly limits: Limits;
   readonly scheduler: RequestScheduler;
   /**
-   * Serves a request, whose deadline has been reduced by its time in the queue. Each request gets exactly one reply,
-   * which is reported through `sent`. `pinsFrame` is true if the request holds views of a large frame, which it could
-   * keep alive long after the frame's other requests are answered.
+   * Serves a request, whose deadline has been reduced by its time in the queue. The request's single reply must be
+   * reported through `sent`. `pinsFrame` is true if the request holds views of a large frame and could keep that frame
+   * in memory long after the other requests in it have been answered.
    */
   readonly serve: (request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean) => void;
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
   /** Reports whether requests are queued. The connection stops reading its socket while they are. */
   readonly onFull: (isFull: boolean) => void;
-  /** The connection that the throttle wakes. It then calls the inbox's `resume`. */
+  /** The connection. When the throttle wakes it, it must call this inbox's `resume`. */
   readonly owner: Throttled;
 }
 
@@ -43,7 +43,6 @@ interface OpenFrame {
   /** The frame's invalid requests, which are refused after the valid ones have started. */
   readonly refused: readonly RefusedRequest[];
   readonly arrivedMs: number;
-  /** The frame's size divided by its number of requests. */
   readonly bytesEach: number;
   readonly pinsFrame: boolean;
   next: number;
@@ -75,7 +74,6 @@ export class Inbox {
     else this.#window.noMore();
   }
 
-  /** Discards the queued requests. */
   close(): void {
     this.#frames = [];
     this.#openFrame = null;
@@ -109,7 +107,7 @@ export class Inbox {
     this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    // The writes of a frame are answered together, so a frame with only writes is never pinned by one of them.
+    // A frame's writes are all answered together, so no request outlives the others if the frame has only writes.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
     this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };

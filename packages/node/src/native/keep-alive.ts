@@ -9,8 +9,8 @@ const CONTROL_HEAD_BYTES = 6;
 const PINGS_MAX = 100;
 
 /**
- * Detects dead clients with pings, because a client that vanished looks the same as an idle one. Pings and pongs can
- * arrive between the fragments of a message, so their bytes are tracked to measure incomplete messages correctly.
+ * Detects dead clients by pinging them, and measures the size of an incomplete message. Pings and pongs can arrive
+ * between the fragments of a message, so their bytes are excluded from that size.
  */
 export class KeepAlive {
   readonly #webSocket: WebSocket;
@@ -21,7 +21,6 @@ export class KeepAlive {
   #readAtMessage = 0;
   /** The number of pings and unsolicited pongs since the last liveness check. */
   #pings = 0;
-  /** The number of pings sent by this node that are still unanswered. */
   #unansweredPings = 0;
   /** The payload of the client's latest unanswered ping. */
   #ping: Buffer | null = null;
@@ -31,7 +30,6 @@ export class KeepAlive {
     this.#socket = socket;
   }
 
-  /** The approximate number of bytes received of an incomplete message. */
   get partialBytes(): number {
     return Math.max(0, this.#socket.bytesRead - this.#readAtMessage);
   }
@@ -55,7 +53,6 @@ export class KeepAlive {
     return this.#heardUnsolicited(data);
   }
 
-  /** Answers only the latest ping, if there is one. */
   answerPing(): void {
     if (this.#ping !== null) this.#webSocket.pong(this.#ping);
     this.#ping = null;
@@ -101,7 +98,6 @@ export class KeepAlive {
     return this.#pings <= PINGS_MAX;
   }
 
-  /** Records a ping or pong, and excludes its bytes from `partialBytes`. */
   #heardControlFrame(data: Buffer): void {
     this.#heardAtMs = performance.now();
     this.#readAtMessage += CONTROL_HEAD_BYTES + data.length;

@@ -4,7 +4,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { overloaded } from "../base/refusals.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
 
-/** Returns true for high-volume writes. The write budget accounts for them (C2) and copies them if they must wait. */
+/** Returns true for high-volume writes, whose memory is tracked by the write budget instead (C2). */
 export function isBulkWrite(request: ClientRequest): boolean {
   const { op } = request;
   if (op === Op.txn) return !isReadOnly(request);

@@ -9,7 +9,7 @@ import type { MemberServiceOptions } from "./member-service.js";
 import type { ServingGroup } from "../group/serving.js";
 import { expiryOf } from "../service/time-left.js";
 
-/** Shows and changes the leader lease settings (R19). They are stored in the log, so a witness can serve them too. */
+/** Shows and changes the leader lease settings (R19). The settings are in the log, so a witness knows them too. */
 export class LeaderLeaseService {
   readonly #options: MemberServiceOptions;
 
@@ -41,7 +41,7 @@ export class LeaderLeaseService {
   }
 }
 
-/** Only the leader knows the time left on its lease. A majority must first confirm that it still leads. */
+/** Only the leader knows the time left on its lease, and it answers only after a majority confirms its leadership. */
 function show(
   requestId: number,
   expiresAtMs: number,

@@ -21,7 +21,7 @@ export interface MemberServiceOptions {
   readonly whyNot: () => string;
 }
 
-/** Serves requests about membership and leadership. They do not use the store, so a witness can serve them too. */
+/** Serves requests about membership and leadership. These need no store, so they also work on a witness. */
 export class MemberService {
   readonly #options: MemberServiceOptions;
 
@@ -61,7 +61,7 @@ export class MemberService {
         done: (_leader, members) => answer(members),
         refused: (refusal) => requester.refused(requestId, refusal),
       });
-    // Only the leader knows each member's liveness and progress. A majority must first confirm that it still leads.
+    // Only the leader knows each member's progress, and it answers only after a majority confirms its leadership.
     const refused = (isLate = false): void =>
       requester.refused(requestId, isLate ? NOT_SHOWN : notLeader(group.leader));
     if (!group.leads) refused();

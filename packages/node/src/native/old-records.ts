@@ -6,12 +6,12 @@ import type { Requester } from "./requester.js";
 import { readableData } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 
-/** A smaller timestamp is before 1973 in milliseconds, so it is probably in seconds (which covers the year 5000). */
+/** As milliseconds, a timestamp below this value is before 1973. The client probably sent seconds by mistake. */
 const SECONDS_LIKELY_BELOW = 1e11;
 /** A connection gets one warning per stream, for at most this many streams. */
 const WARNINGS_MAX = 100;
 
-/** Warns about appended records that are past their stream's retention. They may be a deliberate backfill. */
+/** Warns about appended records that are past retention. They are accepted, as they may be a backfill. */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
   /** The ids of the streams that each connection has been warned about. */
@@ -21,7 +21,7 @@ export class OldRecords {
     this.#serving = serving;
   }
 
-  /** Returns the receiver of the command's result, which sends any warning before the reply. */
+  /** Wraps the requester so that any warning is sent before the command's reply. */
   originFor(command: Command, requester: Requester): WriteOrigin {
     if (!isDated(command)) return requester;
     return {
@@ -44,7 +44,7 @@ export class OldRecords {
     const data = readableData(this.#serving());
     const stream = data?.machine.streams.info(name) ?? null;
     if (data === null || stream === null || stream.keepMs === 0 || timestampMs === null) return;
-    // A stream's timestamps never decrease, so an old record appended after newer ones takes their timestamp.
+    // A stream's timestamps never decrease, so a record is stored with at least the stream's first timestamp.
     if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
     const warned = this.#warned.get(requester) ?? new Set();
     if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;

@@ -20,7 +20,6 @@ export class Outbox {
     this.#events = new EventFanOut(frameBytes);
   }
 
-  /** Call this if the client supports VERSION_OF_SHARED_EVENTS. */
   shareEvents(): void {
     this.#events.isShared = true;
   }
@@ -78,7 +77,7 @@ export class Outbox {
     for (const frame of encodeReplies(replies, this.#frameBytes)) this.#add(frame);
   }
 
-  /** Joins the header and payload into one buffer, which `ws` would write as two. */
+  /** Joins the header and the payload into one buffer. `ws` would write them separately. */
   #add(frame: PackedFrame): void {
     this.#frames.push(withHead(frame, false));
     this.#framesBytes += frame.length;

@@ -3,7 +3,7 @@ import type { Login } from "../auth/login.js";
 import type { WriteOrigin } from "../group/writes/client-proposal.js";
 import type { Reader } from "../service/reads/read-path.js";
 
-/** The connection that a request came from, and that receives its reply. */
+/** The connection that sent a request and receives the reply. */
 export interface Requester extends Reader, WriteOrigin {
   /** Absent for an anonymous client. */
   login?: Login;

@@ -15,7 +15,6 @@ import type { EventForm, EventSink } from "../service/watch/watcher.js";
 import type { Watches } from "../service/watch/watches.js";
 import type { Requester } from "./requester.js";
 
-/** The part of a native connection that its watches use. */
 export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answer" | "refused"> {
   /** `moreOfRevision` means that the last transaction continues in the next call. */
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void;
@@ -42,9 +41,9 @@ export class NativeWatches {
   }
 
   /**
-   * Clients treat a denial as final, so a lagging member catches up before it denies a watch. A watch that starts at
-   * the current revision waits until a restarted member has replayed its log. In both cases, the connection's later
-   * watch requests wait too, to preserve their order.
+   * Opens or cancels a watch, after a wait in two cases. A lagging member catches up before it denies a watch, because
+   * clients treat a denial as final. A restarted member replays its log before it opens a watch at the current
+   * revision. The connection's later watch requests wait as well, so that they stay in order.
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
     const { authority, onFailed, watches } = this.#options;

@@ -25,7 +25,6 @@ const GOODBYE_MS = 1_000;
 /** A stopping node waits this long for the calls that it has accepted. */
 const DRAIN_MS = 2_000;
 const DRAIN_POLL_MS = 2;
-/** All connections are checked at this interval. */
 const CHECK_MS = 250;
 
 /** The native protocol's handler, which receives all WebSocket upgrades on the client address. */
@@ -116,12 +115,10 @@ export class ClientAddress implements Entrance {
     return this.#monitor.isCrowded;
   }
 
-  /** Null if the address does not use TLS. */
   get certificateExpiresAtMs(): number | null {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  /** Starts listening, and returns the bound address. */
   async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[]): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
@@ -192,15 +189,16 @@ export class ClientAddress implements Entrance {
     this.lines.warn(kind, { remote }, `cut a client: ${why}`);
   }
 
-  /** Asks the connected clients to move to other nodes. The port stays open to explain why to new clients. */
+  /** Asks the connected clients to move to other nodes. The port stays open, so that new clients get an explanation. */
   disconnect(): void {
     void this.#native?.goAway("the node does not serve");
     this.handler.goAway();
   }
 
   /**
-   * Starts a graceful shutdown for the clients of non-native protocols. These clients never retry a write, so they are
-   * asked to leave before any write is refused (E4). Waits for calls in progress while `mayAnswer` returns true.
+   * Starts a graceful shutdown for clients of non-native protocols. These clients never retry a write, so they must be
+   * asked to leave before the node starts rejecting writes (E4). The method then waits for the calls in progress, as
+   * long as `mayAnswer` returns true.
    */
   async drain(mayAnswer: () => boolean): Promise<void> {
     this.#isStopping = true;
@@ -231,7 +229,6 @@ export class ClientAddress implements Entrance {
     this.lines.close();
   }
 
-  /** Destroys all connections immediately. */
   terminate(): void {
     this.#checkTimer?.stop();
     this.stopListening();
@@ -242,9 +239,9 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * Chooses among the ALPN protocols that a client offers. gRPC proxies offer both HTTP/2 and HTTP/1.1, so HTTP/2 is
-   * preferred, as in etcd. Probes offer both too. When the client limit is reached they get HTTP/1.1, because an
-   * HTTP/1.1 page request does not count as a client.
+   * Chooses among the ALPN protocols that a client offers. As in etcd, HTTP/2 is preferred, because gRPC proxies offer
+   * both versions. Health probes also offer both. Once the client limit is reached, HTTP/1.1 is chosen so that probes
+   * still work: a page request over HTTP/1.1 does not count toward the limit.
    */
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
     const hasHttp2 = offered.includes("h2");

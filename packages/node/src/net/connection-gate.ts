@@ -15,9 +15,8 @@ export interface ConnectionGateOptions {
   readonly who: "clients" | "members";
   /** The time allowed from connecting until the HTTP headers or the hello are complete. */
   readonly handshakeMs: number;
-  /** The limit on connections that have neither sent a hello nor have an HTTP request in progress. */
+  /** The limit on connections that are still in their handshake or are idle between HTTP requests. */
   readonly waitingMax: number;
-  /** The limit on HTTP requests in progress. */
   readonly requestsMax: number;
   /** How long a response may stay unread before its connection is closed. */
   readonly unreadMs: number;
@@ -61,7 +60,6 @@ const GOAWAY_RETRY_ALL = Buffer.from("000000040000000000000008070000000000000000
 /** The limit on pipelined requests per connection. Most clients do not pipeline at all. */
 const PIPELINED_MAX = 16;
 
-/** The flag that enables TLS on each kind of address. */
 const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" } as const;
 
 /**
@@ -139,8 +137,7 @@ export class ConnectionGate {
   page(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
-    // Liveness probes are exempt, so that other clients' load cannot get the node restarted. They cost no more than a
-    // 503.
+    // Liveness probes are exempt, or heavy load could get the node restarted. Answering one is as cheap as a 503.
     const isHealth = request.url === "/health" || request.url === "/livez";
     if (this.#requests >= requestsMax && !isHealth) {
       const why = "too many HTTP requests";
@@ -183,7 +180,7 @@ export class ConnectionGate {
     else {
       // The client limit was reached during the handshake. When the client retries, it will be given HTTP/1.1.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
-      // A failed connection makes a gRPC client try another node, whereas error responses would keep it here.
+      // Close the connection so that a gRPC client tries another node. After an error response it would stay here.
       else socket.destroy();
       return;
     }
@@ -191,8 +188,8 @@ export class ConnectionGate {
   }
 
   /**
-   * Enforces the pipelining limit, and returns false if it closed the connection. Node.js emits all requests from one
-   * read, sometimes two thousand, before it runs anything else (C5).
+   * Enforces the pipelining limit, and returns false if it closed the connection. One socket read can contain two
+   * thousand requests, and Node.js emits them all before it runs anything else (C5).
    */
   #admitPipelined(socket: Socket, response: ServerResponse): boolean {
     const open = this.#pipelined.get(socket) ?? 0;
@@ -312,8 +309,8 @@ export class ConnectionGate {
       `cut the oldest connection: ${why}`,
     );
     this.#waiting.delete(oldest);
-    // A client would take a silent close to mean that the node requires TLS. The write is not awaited, because the file
-    // descriptor is needed now.
+    // Send a 503, because a client would conclude from a silent close that the node requires TLS. Do not wait for the
+    // write, because the file descriptor is needed now.
     if (this.#options.who === "clients" && oldest.writable && !this.#withoutHttp.has(oldest))
       oldest.write(TOO_MANY_CONNECTIONS);
     oldest.destroy();

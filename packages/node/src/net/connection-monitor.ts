@@ -18,15 +18,15 @@ export interface ConnectionMonitorOptions {
   readonly partialBytesMax: number;
 }
 
-/** The minimum interval between summing the sizes. Summing a few thousand connections takes under a millisecond. */
+/** The minimum interval between recalculations of the totals, which take under a millisecond each. */
 const SIZES_EVERY_MS = 20;
 
 const UNREAD = "too many replies are unread, and this client has the most";
 const PARTIAL = "incomplete frames use too much memory, and this client has the most";
 
 /**
- * Checks all client connections periodically. It drops half-open connections, and bounds the clients' total memory by
- * dropping the largest users (C7). Between checks it tracks upper bounds of both totals to notice fast growth early.
+ * Checks all client connections periodically. It drops half-open connections, and bounds total memory by dropping the
+ * connections that use the most (C7). Between checks, running estimates of the totals reveal fast growth.
  */
 export class ConnectionMonitor {
   readonly #options: ConnectionMonitorOptions;

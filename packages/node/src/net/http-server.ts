@@ -16,7 +16,7 @@ class Request extends IncomingMessage {
   declare private offered: boolean | null;
 
   get upgrade(): boolean {
-    // Reporting an upgrade is the only way to stop Node.js parsing the pipelined requests of a closed socket (C5).
+    // Once the socket is closed, claim an upgrade. Nothing else stops Node.js from parsing pipelined requests (C5).
     if (this.socket.destroyed) return true;
     // A CONNECT request is an upgrade too, but has no `upgrade` header.
     const { upgrade = "websocket" } = this.headers;

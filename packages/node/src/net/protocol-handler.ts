@@ -11,12 +11,12 @@ export interface ProtocolHandler {
    * client's certificate was rejected; the handler may report it before the node closes the connection.
    */
   connect?(socket: Socket, head: Buffer, host: ProtocolHost, refusal: string | null): void;
-  /** Claims an HTTP/1.1 request for `call`. Its connection then counts toward the client limit, not the page limits. */
+  /** Returns true to handle the request in `call`. The connection then counts as a client, not as a page request. */
   isCall?(request: IncomingMessage): boolean;
   call?(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void;
   /** Answers a request for a page, or returns false if the protocol has no such page. */
   page?(request: IncomingMessage, response: ServerResponse): boolean;
-  /** Returns fields to add to the response of `/health`. */
+  /** Returns extra fields for the `/health` response. */
   health?(query: URLSearchParams): Readonly<Record<string, string>>;
   /** Returns the number of finished calls, by method and status name. */
   callCounts?(): Iterable<{ readonly method: string; readonly code: string; readonly count: number }>;

@@ -1,6 +1,6 @@
 import { pauseAfterTurn } from "../pace/pause.js";
 
-/** The bytes read per turn, about half a millisecond of work, after which heavy senders are paused. */
+/** Heavy senders are paused after this many bytes in one event-loop turn (about half a millisecond of work). */
 const TURN_BYTES = 512 * 1024;
 /** A socket that delivers at most this many bytes in a turn is never paused. */
 const SMALL_BYTES = 32 * 1024;

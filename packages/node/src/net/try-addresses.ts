@@ -16,8 +16,8 @@ export async function tryAddress(address: HostPort): Promise<void> {
 }
 
 /**
- * Checks both addresses before the log is opened. Opening reads the whole log and starts a new segment, and a
- * supervisor may restart a node whose address is unavailable every few seconds for days.
+ * Checks both addresses before the log is opened. Opening the log is expensive and starts a new segment. If an address
+ * is unavailable, a supervisor may restart the node every few seconds for days.
  * @throws {ListenError} if an address cannot be bound.
  * @throws {WalLockedError} if the ports are taken because this node is already running.
  */

@@ -50,7 +50,7 @@ export interface ConnectionOptions {
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
-  /** Returns true while the total of unread replies is so high that slow clients are sent no more. */
+  /** Returns true while all clients together have so many unread replies that slow clients must wait. */
   readonly isCrowded: () => boolean;
 }
 
@@ -268,7 +268,6 @@ export class Connection implements ServiceConnection {
   }
 }
 
-/** Wraps a protocol's read with authorization and with the accounting of the client's share. */
 class ClientRead<Result> implements PathRead<Result> {
   readonly linearizable: boolean;
   readonly isLarge: boolean;

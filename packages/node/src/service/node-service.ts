@@ -27,7 +27,6 @@ export interface NodeServiceOptions extends ConnectionOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** The implementation of `Service` that the node gives to each protocol. */
 export class NodeService implements Service {
   readonly options: NodeOptions;
   readonly limits: Limits;

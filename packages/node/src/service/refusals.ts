@@ -6,7 +6,6 @@ import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { changeRefusalOf, denialOf } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 
-/** The retry delay to suggest when one of the state machine's tables is full. */
 const TABLE_FULL_RETRY_MS = 100;
 
 export function refusalReply(requestId: number, refusal: RequestRefusal): WireReply {

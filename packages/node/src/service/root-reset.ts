@@ -1,6 +1,6 @@
-// Resets a forgotten root password. An operator with access to a member's files writes a new hash there, and the member
-// proposes it at its next start. All replicas thus change at the same entry, and no network request can trigger a reset
-// (A8).
+// Resets a forgotten root password. The operator writes a new hash to a member's data directory, and the member
+// proposes the change at its next start. Because the reset goes through the log, it reaches all replicas. Because it
+// needs file access, no network request can trigger it (A8).
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { MEMBER_USER, ROOT } from "@raftkv/fsm";

@@ -1,4 +1,4 @@
-// The interface between the node and its protocols. A protocol decodes a request, calls the service, and encodes the answer.
+// The interface between the node and its protocols, which decode requests, call the service and encode replies.
 import type { Command, CommandResult } from "@raftkv/fsm";
 import type {
   AuthChange,
@@ -68,7 +68,7 @@ export interface Protocol {
   leaderChanged?(): void;
   /** Called at each tick once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
-  /** Called after each batch's replies and events, to send them together. Other replies get no such call. */
+  /** Called after the replies and events of an applied batch, so that the protocol can send them in one write. */
   flush?(): void;
 }
 
@@ -78,7 +78,7 @@ export interface ServiceClient {
   readonly unsentBytes: number;
   /** The memory account for the keys of the client's watches. Defaults to a new account. */
   readonly kept?: KeptAccount;
-  /** Called with true when the client has used up its share. Stop reading from it until this is called with false. */
+  /** Called with true when the client has used up its share. Stop reading requests until it is called with false. */
   onFull(isFull: boolean): void;
 }
 
@@ -121,7 +121,7 @@ export interface Read<Result> {
   readonly deadlineMs: number;
   /** True for anything but the read of one key. Large reads queue behind those of other clients. */
   readonly isLarge: boolean;
-  /** Reads without replying, because it is rerun if the leader lease expires (R19). Store errors become refusals. */
+  /** Reads the data. It must not reply, since it may be rerun (R19). Revision errors that it throws become refusals. */
   run(data: ServiceData): Result | Promise<Result>;
   /** Answers the client, and returns the approximate size of the answer. */
   send(result: Result): number;
@@ -139,7 +139,7 @@ export interface WatchSpec {
   readonly noDelete: boolean;
 }
 
-/** An event of a watch. Watches notified in the same turn with the same `wantPrevious` usually share the object. */
+/** An event of a watch. One event object is often shared by several watches. */
 export interface WatchEvent {
   readonly change: Change;
   /** The key's previous version, or null if it was not requested, did not exist or has been compacted. */
@@ -161,7 +161,7 @@ export interface WatchSink {
 }
 
 export interface WatchGroup {
-  /** Returns a promise while a restarted node replays its log. Await it before `open`; it may resolve with a refusal (C10). */
+  /** Returns a promise to await before `open` while a restarted node replays its log (C10). Otherwise returns null. */
   replay(): Promise<RequestRefusal | null> | null;
   /** Returns the current revision, or a refusal. The id must be unused in this group. */
   open(watchId: number, watch: WatchSpec): number | RequestRefusal;

@@ -81,11 +81,10 @@ export interface StatusSource {
     readonly store: Store | null;
     readonly data: { readonly hashChecks: HashChecks; readonly logFormat: number } | null;
   } | null;
-  /** Returns the error that stopped this node from serving, or null. */
   readonly failure: () => Error | null;
 }
 
-/** @param hash true to compute both hashes of the store, or a revision to hash only the keys and values at. */
+/** @param hash true to compute both hashes, or a revision to compute only `hash` at that revision. */
 export async function nodeStatus(source: StatusSource, hash: boolean | number): Promise<NodeStatus> {
   // Hashing comes first, because it is slow and may detect damage that the other fields must report.
   const hashed =

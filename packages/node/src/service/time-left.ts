@@ -3,7 +3,7 @@ import { performance } from "@raftkv/protocol/timers";
 /** A wait below this fraction of the deadline is ignored, which avoids copying the request. */
 const PART_MIN = 0.1;
 
-/** Returns the request with `waitedMs` subtracted from its deadline, so that each queue does not restart the clock. */
+/** Returns the request with the time that it spent in a queue subtracted from its relative deadline. */
 export function withTimeLeft<Request extends { readonly deadlineMs: number }>(
   request: Request,
   waitedMs: number,

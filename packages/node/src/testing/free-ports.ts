@@ -2,10 +2,7 @@ import { createServer } from "node:net";
 import type { Server } from "node:net";
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 
-/**
- * These ports are below Linux's ephemeral range. In that range, a client that dials a stopped node could be assigned
- * the node's own port and connect to itself.
- */
+/** Stay below Linux's ephemeral ports, or a client dialing a stopped node could get its port and connect to itself. */
 const FROM = 20_000;
 const TO = 32_000;
 /** Each process claims one block of ports by listening on the block's first port until it exits. */

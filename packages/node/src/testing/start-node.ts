@@ -6,9 +6,8 @@ import { startTestCluster } from "./test-cluster.js";
 
 /**
  * Starts a node in this process, with options from `parseNodeOptions`. Without options, it starts a single-node test
- * cluster on free ports and resolves once that has a leader. `close()` and `kill()` then remove its temporary
- * directory.
- * @throws an error whose `code` `exitCodeOf` maps to an exit status. Nothing is left open in that case.
+ * cluster in a temporary directory and waits for a leader. `close()` and `kill()` then remove that directory.
+ * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(options?: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
   keepSocketsGoing();

@@ -188,7 +188,7 @@ export class TestNodes {
   }
 }
 
-/** Like `Promise.all`, but it waits for all of them before it rejects. */
+/** Like `Promise.all`, but waits for every promise to settle before it rejects. */
 async function allOf(promises: readonly Promise<unknown>[]): Promise<void> {
   for (const result of await Promise.allSettled(promises))
     if (result.status === "rejected") throw result.reason;

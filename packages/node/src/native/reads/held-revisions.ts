@@ -7,13 +7,11 @@ const IDLE_MS = 60_000;
 const HELD_MS = 24 * 60 * 60 * 1_000;
 /** The maximum number of revisions held per client (C7). */
 const REVISIONS_MAX = 16;
-/** The interval between checks for expired holds. */
 const CHECK_MS = 1_000;
 
 interface Hold {
   readonly held: HeldRevision;
   readonly sinceMs: number;
-  /** The number of page reads in progress. */
   reading: number;
   /** The time when the last page read finished. */
   readMs: number;
@@ -21,7 +19,7 @@ interface Hold {
 
 /**
  * Protects the revisions that clients are paging through from compaction. All pages of a range are read at the first
- * page's revision, and an export can take hours. The revision therefore stays readable for that client while it stays
+ * page's revision, and an export can take hours. A revision stays readable for a client as long as that client is
  * connected and keeps reading. Other clients see the revision as compacted (S8).
  */
 export class HeldRevisions<Owner extends object> {
@@ -58,7 +56,7 @@ export class HeldRevisions<Owner extends object> {
       for (const [revision, { reading, readMs, sinceMs }] of holds)
         if (nowMs - sinceMs >= HELD_MS || (reading === 0 && nowMs - readMs >= IDLE_MS))
           this.#release(owner, revision);
-    // Drops the reference, because a store that has been replaced would keep a lot of memory alive.
+    // Drop the reference, so that a replaced store can be garbage collected.
     if (this.#holds.size === 0) this.#store = null;
   }
 

@@ -1,4 +1,3 @@
-// Builds the replies about streams and expiring keys.
 import type { DueKey } from "@raftkv/fsm";
 import { Op, expiryListReply, streamInfoReply, streamListReply } from "@raftkv/protocol";
 import type { ExpiryListRequest, StreamInfoRequest, StreamListRequest, WireReply } from "@raftkv/protocol";
@@ -60,7 +59,7 @@ async function expiryPage(
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
   let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
-  // The next page's cursor contains a key, so the scan continues until it finds one that the user may read (A3).
+  // The next page's cursor reveals a key, so keep scanning until there is one more key that the user may read (A3).
   while (from !== undefined && keys.length <= PAGE_MAX) {
     if (!context.isWanted()) return TOO_LATE;
     // Each iteration reads a newer state, so it looks up the permissions again (A2).

@@ -57,7 +57,6 @@ export interface ReadsOptions {
   readonly requestTimeoutMs: number;
 }
 
-/** Hands the native protocol's reads to the read path, and builds their replies. */
 export class Reads {
   readonly #options: ReadsOptions;
   readonly #held = new HeldRevisions<Requester>();

@@ -15,7 +15,7 @@ export interface MemberDial {
   readonly rejectUnauthorized: true;
 }
 
-/** Holds the certificates of one address and reloads them when their files change. New connections use the new ones. */
+/** Holds the certificates of one address, and reloads them for new connections when their files change. */
 export class LiveCertificates {
   readonly #files: CertificateFiles;
   /** The host that clients or peers connect to, which the certificate should cover. */
@@ -57,7 +57,6 @@ export class LiveCertificates {
     return files === null ? null : new LiveCertificates(files, advertisePeer.host, certCheckMs, logger);
   }
 
-  /** The current certificate's expiry time, in milliseconds since 1970. */
   get expiresAtMs(): number {
     return expiryOf(this.#certificates.certificate);
   }
@@ -120,7 +119,7 @@ export class LiveCertificates {
   }
 }
 
-/** Warns at every start about an unprotected address, which a misspelled environment variable could cause silently. */
+/** Warns about an unprotected address. A misspelled environment variable could otherwise disable TLS unnoticed. */
 function warnIfUnprotected(
   who: CertificateFiles["who"],
   files: CertificateFiles | null,

@@ -4,7 +4,6 @@ import { tlsFaultOf } from "@raftkv/protocol";
 import { isForServers } from "../../settings/certificates.js";
 import type { CertificateFiles } from "../../settings/certificates.js";
 
-/** The first byte of a TLS handshake. */
 const TLS_HANDSHAKE = 0x16;
 
 /**
@@ -26,11 +25,10 @@ export function certificateFault(socket: Socket, who: CertificateFiles["who"]): 
   if (certificate === undefined) return "none was shown";
   const { authorizationError, authorized } = socket as TLSSocket;
   if (!authorized) return String(authorizationError);
-  // The same CA may also sign client certificates, which must not be accepted from members.
+  // The same CA may also sign client certificates, and such a certificate must not let its holder act as a member.
   return who === "members" && !isForServers(certificate) ? "it is for clients alone" : null;
 }
 
-/** A failed TLS handshake on an incoming connection, described for the log. */
 export interface HandshakeFailure {
   /** The key for rate-limiting the log line, from a small fixed set. */
   readonly kind: string;

@@ -37,7 +37,7 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /** Calls `onApplied` once all acknowledged writes are applied or no leader is known, or `onLate` on timeout. */
+  /** Calls `onApplied` when all acknowledged writes are applied or the leader is lost. Calls `onLate` on timeout. */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();
@@ -48,9 +48,9 @@ export class AnsweredWrites {
   }
 
   /**
-   * Waits until this node has applied every write that it may have acknowledged before it restarted, or knows no
-   * leader. A watch started earlier would deliver old writes as new events. Returns null if no wait is needed.
-   * Otherwise the promise resolves with null, or with a refusal at the deadline.
+   * Waits until this node has applied every write that it may have acknowledged before it restarted. A watch opened
+   * earlier would deliver old writes as new events. Returns null if no wait is needed or no leader is known. The
+   * promise resolves with null on success, or with a refusal at the deadline.
    */
   replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
     if (this.#mayShow(0)) return null;
@@ -76,8 +76,8 @@ export class AnsweredWrites {
   #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
-    // A restart forgets the acknowledged writes and resets the store to its checkpoint (S3). The first read index
-    // covers those writes, and so does the index of any write since the restart.
+    // After a restart, the store is back at its checkpoint (S3) and the index of the last acknowledged write is
+    // unknown. The first read index since the restart is at least as high, and so is the index of any new write.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
     // A member without a leader still serves its local state.
     return needed <= group.appliedIndex || group.leader === null;

@@ -14,7 +14,6 @@ export interface Caller {
   readonly closed: boolean;
   /** Called when the write has been admitted and may be sent to the leader. */
   permitted(call: WriteCall): void;
-  /** Called when one of the client's calls has been answered. */
   ended(): void;
 }
 
@@ -54,14 +53,14 @@ abstract class LeaderCall {
 
 export type Call = WriteCall | RequestCall;
 
-/** The budget that a client's write is charged to, and the histogram of its duration. The node's own writes have neither. */
+/** The budget and the latency histogram for a client's write. The node's own writes have no account. */
 interface WriteAccount {
   readonly budget: { give(call: WriteCall): void };
   readonly took: DurationHistogram;
   readonly beganMs: number;
 }
 
-/** A write to forward to the leader. It counts against this node's write budget, wherever the leader is (C2). */
+/** A write to forward to the leader. It counts against the write budget of this node, not the leader's (C2). */
 export class WriteCall extends LeaderCall implements Permitted {
   command: Command;
   /** The encoded size of the forwarded command, including its user but not its session. */
@@ -114,7 +113,7 @@ export class RequestCall extends LeaderCall {
     this.#onReply = from.onReply;
   }
 
-  /** A membership request has no session to deduplicate it, so it is resent only after an explicit refusal. */
+  /** Membership requests cannot be deduplicated, so they are resent only after an explicit refusal. */
   get changesMembers(): boolean {
     return this.request[1] === Op.memberChange || this.request[1] === Op.leaderTransfer;
   }

@@ -32,7 +32,7 @@ export function callsFrame(
     encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
     writer.at += call.commandBytes;
   }
-  // Spreading `head` would create a hidden class on every call in Node.js 20, at 5 % of a follower's CPU time.
+  // In Node.js 20, spreading `head` creates a hidden class on every call, which costs 5% of a follower's CPU time.
   const { answeredBelow, hasLightClients, session } = head;
   const written = writes.subarray(0, writer.at);
   return encodeForwardCalls({ hasLightClients, session, answeredBelow, writes: written, requests, users });

@@ -99,7 +99,7 @@ export class ForwardConnection implements ForwardingMember {
     this.#replies = [];
   }
 
-  /** Decodes a command. If it has a newer format than this version knows, refuses the write and returns null. */
+  /** Decodes a command. If the command's format is too new for this node, refuses the write and returns null. */
   #decoded(id: number, bytes: Uint8Array): DecodedCommand | null {
     try {
       return decode(bytes);

@@ -44,7 +44,7 @@ export interface ForwardHandlerOptions {
   readonly whyNot: () => string;
 }
 
-/** Executes the calls forwarded by one member. A non-leader refuses them and never forwards them again. */
+/** Executes the calls forwarded by one member. If this node is not the leader, it refuses them. */
 export class ForwardHandler {
   readonly #options: ForwardHandlerOptions;
   readonly #member: ForwardingMember;

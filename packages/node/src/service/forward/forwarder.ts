@@ -14,11 +14,10 @@ import { ForwardHandler } from "./forward-handler.js";
 import type { ForwardHandlerOptions } from "./forward-handler.js";
 import { OwnSession } from "./own-session.js";
 
-/** Only writes keep the session alive. If it expires, the next write detects that and opens a new one. */
+/** Only writes keep the session alive. After an idle session expires, the next write opens a new one. */
 const SESSION_TTL_MS = 30_000;
 /** A frame is closed once its writes reach this size. */
 const FRAME_BYTES = 1024 * 1024;
-/** The interval between scans for expired calls. */
 const EXPIRY_INTERVAL_MS = 50;
 
 const NO_LEADER = unavailable("no leader is known");
@@ -42,10 +41,10 @@ export interface ForwarderOptions extends ForwardHandlerOptions {
 }
 
 /**
- * Sends calls to the current leader, which may be this node, and retries each until it is answered or expires. A call
- * is resent when the connection drops or the leader changes. A resent write keeps its sequence number in this node's
- * session, so it takes effect once (F3). A write without a result fails with OUTCOME_UNKNOWN unless every copy was
- * refused (C1).
+ * Sends calls to the current leader, which may be this node. A call is resent when the connection drops or the leader
+ * changes, until the call is answered or expires. Every copy of a write has the same sequence number in this node's
+ * session, so the write takes effect once (F3). A write without a result fails with OUTCOME_UNKNOWN, unless every copy
+ * was refused (C1).
  */
 export class Forwarder {
   readonly answered: AnsweredWrites;
@@ -106,7 +105,7 @@ export class Forwarder {
   leaderChanged(leader: LeaderHint | null): void {
     this.#leader = leader;
     if (leader === null) return;
-    // A membership change may itself have caused the new term, so it keeps waiting for the old leader's answer.
+    // Membership requests keep waiting for the old leader's answer, since they may have caused the new term.
     this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
     this.#endRest();
   }
@@ -136,13 +135,12 @@ export class Forwarder {
     this.answered.look(Infinity);
   }
 
-  /** Handles the result of a copy that the leader applied at `index`. */
   result(id: number, result: CommandResult, index: number): void {
     const call = this.#sent.take(id);
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // The session does not record this refusal, so an earlier copy may still have succeeded.
+    // This refusal is not recorded in the session, so it does not rule out that an earlier copy succeeded.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
       this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
@@ -182,8 +180,8 @@ export class Forwarder {
   }
 
   /**
-   * Requeues the write for a new session. `#takeReady` fails it instead if an earlier copy may have taken effect,
-   * because the new session cannot deduplicate it.
+   * Requeues the write for a new session. If an earlier copy may have taken effect, the new session could not detect
+   * the duplicate, so `#takeReady` fails the write instead.
    */
   #sessionExpired(call: WriteCall): void {
     if (this.#session?.id === call.session) this.#session = null;
@@ -191,7 +189,6 @@ export class Forwarder {
     this.wake();
   }
 
-  /** Fails the call with `refusal`, or with OUTCOME_UNKNOWN if a copy may have taken effect. */
   #fail(call: Call, refusal: RequestRefusal): void {
     if (call instanceof WriteCall) this.#session?.remove(call);
     call.fail(call.mayBeDone ? UNKNOWN : refusal);
@@ -278,7 +275,7 @@ export class Forwarder {
     this.#isOpeningSession = true;
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
-      // UNAVAILABLE may only mean that this call expired. The waiting writes can have later deadlines.
+      // UNAVAILABLE may just mean that `sessionOpen` timed out. Writes with later deadlines can still succeed.
       if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
@@ -344,8 +341,8 @@ export class Forwarder {
 }
 
 /**
- * Returns true if an OVERLOADED result should be retried. The session does not record that result, so an earlier copy
- * may have succeeded. A session with too many unconfirmed results is this node's problem, and soon resolves itself.
+ * Returns true if an OVERLOADED result should be retried. There are two reasons. First, an earlier copy may have
+ * succeeded, and only a retry can find out. Second, too many results are unconfirmed, which resolves itself quickly.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
   if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;

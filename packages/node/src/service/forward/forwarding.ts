@@ -9,7 +9,6 @@ import { repliesIn } from "./call.js";
 import { Forwarder } from "./forwarder.js";
 import type { ForwarderOptions } from "./forwarder.js";
 
-/** The interval and number of polls with which a stopping node waits for its forwarded calls. */
 const DRAIN_POLL_MS = 10;
 const DRAIN_POLLS = 100;
 

@@ -24,7 +24,6 @@ export class OwnSession {
     this.#open.set(call.number, call);
   }
 
-  /** Removes a write that has been answered or abandoned. */
   remove(call: WriteCall): void {
     if (call.session !== this.id) return;
     this.#open.delete(call.number);

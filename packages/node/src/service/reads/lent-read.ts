@@ -28,8 +28,8 @@ export interface LentRead {
 const EXPIRED_PERMIT: ReadPermit = { isValid: () => false };
 
 /**
- * Adapts a `LentRead` to `Read`. A `LentRead` has checked the lease itself, so its verdict replaces the permit: the read
- * path repeats a read that returned null, and never repeats a read that has replied.
+ * Adapts a `LentRead` to `Read`. A `LentRead` checks the lease itself, so the adapter overrides the permit. The read
+ * path then repeats a read that returned null, and never repeats a read that has already replied.
  */
 export function adaptLentRead(read: LentRead) {
   return {

@@ -12,7 +12,6 @@ import { isStoreGone } from "../../group/upkeep/store-gone.js";
 import { revisionRefusal } from "../refusals.js";
 import { ReadScheduler } from "./read-scheduler.js";
 
-/** The node runs at most this many queued reads at a time. */
 const CONCURRENCY = 8;
 /** After a reply of LARGE_BYTES or more, all of that client's reads go through the queue for LARGE_MS. */
 const LARGE_BYTES = 64 * 1024;
@@ -35,7 +34,6 @@ export const TOO_LATE: RequestRefusal = {
   message: "the deadline passed before the read was served",
 };
 
-/** A client connection of any protocol. */
 export interface Reader {
   readonly closed: boolean;
   /** True while the client has too many unread replies to be sent more (C7). */
@@ -55,7 +53,7 @@ export interface PathRead<Result = unknown> {
   readonly linearizable: boolean;
   /** Large reads queue behind each other, so that small ones never wait for them (C5). */
   readonly isLarge: boolean;
-  /** True if the reply is always small. Such a read never queues, whatever its client has read before. */
+  /** True if the reply is always small. Such a read skips the queue even if its client recently got a large reply. */
   readonly isAlwaysSmall?: boolean;
   /** The keys to be read, if known. The read then waits only for entries that could change those keys (R28). */
   readonly subject: ReadSubject | null;
@@ -79,8 +77,8 @@ export interface ReadPathOptions {
 }
 
 /**
- * Every read of every protocol takes this path: the leader confirms the read index (R18), a large read queues (C5), the
- * read is authorized and run, and the result is sent only if the leader's lease is still valid afterwards (R19).
+ * Serves the reads of all protocols in four steps. The leader confirms the read index (R18). A large read waits in a
+ * queue (C5). The read is authorized and run. The result is sent if the leader's lease is still valid (R19).
  */
 export class ReadPath {
   readonly #options: ReadPathOptions;
@@ -121,7 +119,7 @@ export class ReadPath {
   readonly #proceed = (attempt: Attempt): void => {
     const { read, reader } = attempt;
     if (reader.closed) return;
-    // Otherwise a small frame of reads could request more data than fits in memory (C7).
+    // Without this check, one small frame of reads could request more data than fits in memory (C7).
     if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
     else if (read.isLarge || (mayReadMuch(reader) && read.isAlwaysSmall !== true)) this.#enqueue(attempt);
     else this.#run(attempt)?.catch(this.#options.onFailed);
@@ -178,7 +176,7 @@ export class ReadPath {
     }
   }
 
-  /** A refusal that depends on the state reveals that state, so it needs the same lease check as a result. */
+  /** A refusal such as "compacted" depends on the state, so it needs the same lease check as a result. */
   #refuse(attempt: Attempt, refusal: RequestRefusal): void {
     if (this.#confirm(attempt)) attempt.read.refused(refusal);
   }

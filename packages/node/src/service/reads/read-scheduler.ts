@@ -14,21 +14,20 @@ interface Queue {
 }
 
 export interface ReadSchedulerOptions {
-  /** The maximum number of reads running at once on the node. */
   readonly concurrency: number;
   /** The maximum number of queued reads per connection. */
   readonly waitingMax: number;
   /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;
-  /** Returns a running count of the node's other requests. While it grows, each turn is followed by a pause. */
+  /** Returns a count of the node's other requests. While the count grows, the scheduler pauses after each turn. */
   readonly otherRequests: () => number;
   /** Called if a read throws. That is a bug, because a read must report its errors to its client. */
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * Runs ranges and other expensive reads round-robin across connections, so that one client cannot starve the others. It
- * limits the bytes sent per turn, and also the concurrency, because each running read holds its result in memory (C7).
+ * Runs expensive reads round-robin across connections, so that one client cannot starve the others. It limits the bytes
+ * sent per event-loop turn. It also limits concurrency, because each running read holds its result in memory (C7).
  */
 export class ReadScheduler<Owner extends object> {
   readonly #options: ReadSchedulerOptions;
@@ -77,7 +76,6 @@ export class ReadScheduler<Owner extends object> {
     else setImmediate(over);
   }
 
-  /** Drops the queued reads of a disconnected owner. */
   remove(owner: Owner): void {
     this.#queues.delete(owner);
   }

@@ -2,7 +2,7 @@ import { performance } from "@raftkv/protocol/timers";
 import type { RequestScheduler, RequestWindow } from "./request-scheduler.js";
 import type { Throttled } from "./request-throttle.js";
 
-/** A request of this size occupies every node's log and store for milliseconds, so it goes through the throttle. */
+/** A request of this size takes every node milliseconds to store, so its sender is throttled. */
 const LARGE_BYTES = 128 * 1024;
 /** A client with more requests than this in progress does not count as light. */
 const LIGHT_REQUESTS_MAX = 64;
@@ -63,7 +63,6 @@ export class ClientShare implements Throttled {
     }
     this.#isResuming = false;
     if (this.#closed) return;
-    // Started requests are removed from the array once they make up half of it.
     if (this.#next * 2 >= this.#waiting.length) {
       this.#waiting = this.#waiting.slice(this.#next);
       this.#next = 0;
@@ -72,7 +71,6 @@ export class ClientShare implements Throttled {
     else this.#onFull(false);
   }
 
-  /** Discards the queued requests. */
   close(): void {
     this.#closed = true;
     this.#waiting = [];

@@ -28,7 +28,6 @@ export class RequestScheduler {
     this.#limits = limits;
   }
 
-  /** Returns true if a connection with this many requests and bytes in progress may start another request. */
   admits(requests: number, bytes: number): boolean {
     if (requests < REQUESTS_MIN && bytes < BYTES_MIN) return true;
     const busy = Math.max(1, this.#busy);
@@ -74,7 +73,7 @@ export class RequestWindow {
     this.#updateBusy();
   }
 
-  /** `bytes` is the request's share of its frame, which arrived at `arrivedMs`. The throttle counts it `weight` times. */
+  /** Records the start of a request. `bytes` is its share of its frame, and `weight` is its cost in the throttle. */
   began(bytes: number, arrivedMs: number, weight: number): void {
     this.#requests += 1;
     if (this.#isThrottled) {
@@ -104,7 +103,6 @@ export class RequestWindow {
     this.#scheduler.throttle.wait(connection);
   }
 
-  /** Called when the connection has no more queued requests. */
   noMore(): void {
     if (this.#requests === 0) this.#isThrottled = false;
   }

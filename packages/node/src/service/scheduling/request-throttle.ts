@@ -16,9 +16,8 @@ export interface Throttled {
 
 /**
  * Slows down connections that exceed their share (see `RequestScheduler`), but only while other clients are active.
- * Their requests then run in slices, and each slice is followed by a pause at least as long as the slice. A light
- * client thus waits for at most one slice, and half the capacity of the node, its log and its followers stays free (C5,
- * C7).
+ * Throttled requests run in small batches called slices, each followed by a pause at least as long as the slice. A
+ * light client therefore waits for at most one slice, and half of the cluster's capacity stays free (C5, C7).
  */
 export class RequestThrottle {
   readonly #waiting = new Set<Throttled>();
@@ -94,7 +93,7 @@ export class RequestThrottle {
     this.#timer = null;
     this.#beganAtMs = null;
     this.#leftOver = this.#inProgress;
-    // A connection that was let through while no other client was active may have started a slice during the pause.
+    // Slices can also run during a pause, if the other clients have gone idle. Do not start a second pause.
     if (this.#isPaused) return;
     if (!this.hasOtherClients) {
       this.#next();

@@ -9,31 +9,28 @@ import type { Watcher } from "./watcher.js";
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 /** The number of events delivered before yielding to the event loop. */
 const EVENTS_PER_TURN = 1_024;
-/** The number of changes matched between checks of the time. A transaction is read whole, and can have 100,000 (C5). */
+/** The number of changes matched between two clock checks. One transaction can contain 100,000 changes (C5). */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
-/** Limits the matches held for range watches to 32 MiB. A thousand watches could otherwise need 800 (C7). */
+/** Limits the matches held in memory to 32 MiB. A thousand range watches could otherwise need 800 MiB (C7). */
 const MATCHES_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {
-  /** Returns the store, or null while none is readable. */
   readonly store: () => Pick<Store, "changes" | "get"> | null;
   /** Returns the last revision that may be sent to clients (C8). */
   readonly publishedRevision: () => number;
-  /** Called when a watcher has reached the published revision. */
   readonly onCaughtUp: (watcher: Watcher) => void;
   /** Called when a watcher is removed because its client is not reading. The watcher keeps its position. */
   readonly onFull: (watcher: Watcher) => void;
-  /** Called when revisions that a watcher still needs have been compacted. */
   readonly onCompacted: (watcher: Watcher, error: CompactedError) => void;
   readonly onDelivered: (events: number) => void;
   readonly onFailed: (error: unknown) => void;
 }
 
 /**
- * Replays history from the store to the watchers that are behind. Each chunk is read once for all watchers positioned
- * in it, so a thousand watches that resume at one revision cost a single pass. Watchers at other positions take turns.
- * An undelivered chunk is dropped and read again later, so a slow watch costs only its position in memory (F6).
+ * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
+ * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers in other
+ * chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
  */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;
@@ -88,8 +85,8 @@ export class CatchingUp {
   }
 
   /**
-   * Returns the watcher that is furthest behind. The others join its scan as it reaches them. Served separately, they
-   * might never catch up with new writes.
+   * Returns the watcher that is furthest behind. As it advances, it reaches the other watchers, and they then share its
+   * reads. If each watcher were served separately, they might never catch up with new writes.
    */
   #furthestBehind(): Watcher | undefined {
     let last: Watcher | undefined;
@@ -103,7 +100,7 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // The store rejects a read at the floor itself if an older version of raftkv has collected its deletions.
+      // Even a read at the floor fails if an older version of raftkv has discarded that revision's deletions.
       const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
         if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;
@@ -152,7 +149,6 @@ export class CatchingUp {
     }
   }
 
-  /** Returns the matching changes, in order, for each of the watchers in `here`. */
   async #wantedBy(
     here: ReadonlySet<Watcher>,
     changes: readonly Change[],

@@ -3,7 +3,6 @@ import { CompactedError } from "@raftkv/store";
 import type { Change, KeyValue, Store } from "@raftkv/store";
 import type { WatchEvent } from "../service.js";
 
-/** The size limit of the event cache. */
 const KEPT_BYTES = 1024 * 1024;
 /** The approximate size of a key's numeric fields in an event. */
 const COUNTERS_BYTES = 32;
@@ -63,7 +62,6 @@ export class ChangeEvents {
   }
 }
 
-/** Returns the approximate encoded size of an event. */
 export function eventBytes({ change, previous }: WatchEvent): number {
   const before = previous === null ? 0 : previous.key.length + previous.value.length + COUNTERS_BYTES;
   return change.key.length + change.value.length + COUNTERS_BYTES + before;

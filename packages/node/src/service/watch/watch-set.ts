@@ -22,11 +22,10 @@ export interface WatchSetOptions {
   readonly onClosed: (set: WatchSet) => void;
 }
 
-/** A group of one protocol's watches that share a sink. */
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;
-  /** Keyed by the protocol's ids. Watchers have their own ids, because a cancelled one lingers briefly. */
+  /** Keyed by the protocol's watch ID. Watchers get separate IDs, since a cancelled watcher is removed only later. */
   readonly #watchers = new Map<number, Watcher>();
   #lastId = 0;
   #closed = false;

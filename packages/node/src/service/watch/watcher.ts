@@ -99,7 +99,6 @@ export class Watcher {
     return this.#form.takesFloor;
   }
 
-  /** True while the client has too many unread bytes. */
   get isFull(): boolean {
     return this.sink.unsentBytes > this.#unsentBytesMax;
   }
@@ -156,12 +155,10 @@ export class Watcher {
     return hasSent;
   }
 
-  /** Notifies the client that revisions it still needs have been compacted. */
   compacted(floor: number, message: string): void {
     this.#form.compacted(floor, message);
   }
 
-  /** Notifies the client that its user may no longer read the watched keys. */
   denied(denial: RequestRefusal): void {
     this.#form.denied(denial);
   }

@@ -12,9 +12,8 @@ import { WatchIndex } from "./watch-index.js";
 import { Watcher, keptBytesOf } from "./watcher.js";
 import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
 
-/** The number of changes that are matched against the watches at a time. */
 const SLICE_CHANGES = 256;
-/** The limit on live events per batch, because delivery delays later entries. The rest is replayed (C5). */
+/** The limit on live events per batch, because delivery delays later entries. Further events are replayed (C5). */
 const EVENTS_PER_BATCH = 4_096;
 
 export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChanges">;
@@ -25,7 +24,6 @@ export interface WatchesOptions {
   readonly progressMs: number;
   /** Returns the store, or null if there is none or a snapshot is being installed (S10). */
   readonly store: () => WatchedStore | null;
-  /** Returns the store's users, or null if they are unknown. */
   readonly users: () => UsersView | null;
   readonly onDenied: (login: Login | undefined, denial: RequestRefusal) => void;
   /** Returns a refusal if this node cannot serve watches. Returns null if the store is only briefly unavailable. */
@@ -34,9 +32,9 @@ export interface WatchesOptions {
 }
 
 /**
- * All watches of this node, served from its own store (F6). Live watchers get each batch in the turn in which the store
- * publishes it (C8). The others replay history until they reach `publishedRevision`, and then go live. Publishing and
- * going live each happen within one event-loop turn, so no event is lost or duplicated.
+ * All watches of this node, served from its own store (F6). Live watchers get each batch of changes as soon as the
+ * store publishes it (C8). The other watchers replay history until they reach `publishedRevision`, and then go live.
+ * Publishing and going live are both synchronous, so no event is lost or duplicated.
  */
 export class Watches {
   readonly #options: WatchesOptions;
@@ -100,7 +98,6 @@ export class Watches {
     return watcher.state === "live" ? this.#delivered : watcher.revision - 1;
   }
 
-  /** True while a batch is being delivered to the live watchers. */
   get isDelivering(): boolean {
     return this.#delivered < this.#published;
   }
@@ -114,7 +111,6 @@ export class Watches {
     if (watcher !== undefined) this.#cancel(watcher);
   }
 
-  /** Cancels all watches of a closed connection. */
   disconnected(sink: EventSink): void {
     const watchers = this.#bySink.get(sink);
     if (watchers !== undefined) for (const watcher of watchers.values()) this.#cancel(watcher);
@@ -149,7 +145,6 @@ export class Watches {
     this.#progress.tick(nowMs, (watcher) => this.seenThrough(watcher));
   }
 
-  /** Returns a refusal if no watch can be opened now. */
   whyNot(): RequestRefusal | null {
     return this.#options.whyNot();
   }
@@ -161,7 +156,6 @@ export class Watches {
     return message === null ? null : { code: "TOO_LARGE", message, limit: kept.bytesMax };
   }
 
-  /** Returns a denial if the login may not watch the range. */
   denialOf(range: KeyRange, login: Login | undefined): RequestRefusal | null {
     const users = this.#options.users();
     if (users !== null) return authorize(range, login, users);
@@ -267,7 +261,6 @@ export class Watches {
     }
   }
 
-  /** Makes the watcher live, blocked or behind, depending on its position and its client's backlog. */
   #assignState(watcher: Watcher): void {
     if (watcher.revision > this.#published) this.#goLive(watcher);
     else if (watcher.isFull) this.#block(watcher);

@@ -13,7 +13,7 @@ import { CalendarGate } from "./calendar-gate.js";
 import { FormatGate } from "./format-gate.js";
 import { growsStore } from "./grows-store.js";
 
-/** A client's write holds a permit for its bytes at the node that received it, until it is answered (C2). */
+/** A write holds a permit for its bytes until it is answered. The node that received the write issues it (C2). */
 type PermitHolder = ClientProposal | WriteCall;
 
 /** The queue may hold the in-flight limit plus this many bytes, so that even a small budget has a useful queue. */
@@ -63,7 +63,6 @@ export class WriteAdmission {
     });
   }
 
-  /** The number of writes that were proposed since the start. */
   get proposed(): number {
     return this.#proposed;
   }
@@ -72,7 +71,6 @@ export class WriteAdmission {
     return this.budget.waiting > 0 || this.#formatGate.isWaiting || this.#calendarGate.isWaiting;
   }
 
-  /** Proposes the write now or later, or refuses it. */
   admit(proposal: LogProposal): void {
     this.#formatGate.pass(proposal);
   }
@@ -89,9 +87,7 @@ export class WriteAdmission {
     this.#calendarGate.tick(nowMs);
   }
 
-  /**
-   * Redirects the queued writes to the new leader. Writes that are already in the log keep waiting for their outcome.
-   */
+  /** Redirects the queued writes to the new leader. Writes already in the log keep waiting for their outcome. */
   leadershipLost(leader: LeaderHint | null): void {
     this.#refuseWaiting((write) => write.needsLeader, notLeader(leader));
   }
@@ -121,7 +117,7 @@ export class WriteAdmission {
     else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.freeBytes, space.neededBytes));
     else {
       space.spend(proposal.bytes);
-      // A forwarded write has its permit already. With a second one, two members could wait for each other (C2).
+      // A forwarded write already has a permit on its own node. Taking another here could deadlock two members (C2).
       if (proposal instanceof ClientProposal) this.#takePermit(proposal);
       else this.#propose(proposal);
     }

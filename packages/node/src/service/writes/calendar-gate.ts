@@ -111,7 +111,7 @@ function stampedTxn(txn: NestedTxn, nowMs: number): NestedTxn {
   return { kind: "txn", compares: txn.compares, then: all(txn.then), else: all(txn.else) };
 }
 
-/** A literal keeps the shape that the encoder is optimized for, which a spread would not. */
+/** Uses an object literal, because a spread would change the hidden class and deoptimize the encoder. */
 function stampedAppend({ name, records, matchSeq, fence, timestampMs }: TxnAppend, nowMs: number): TxnAppend {
   return {
     kind: "append",

@@ -38,7 +38,6 @@ export class FormatGate {
     this.#admit = admit;
   }
 
-  /** Admits the proposal now or later, or refuses it. */
   pass(proposal: LogProposal): void {
     if (this.#isOpen || (formatOf(proposal.command) < STREAMS_FORMAT && (proposal.envelope.user ?? 0) === 0))
       this.#admit(proposal);
@@ -71,8 +70,8 @@ export class FormatGate {
   }
 
   /**
-   * Refuses the writes that should wait no longer. They wait until their deadline if all members support the format,
-   * briefly if that is still unknown, and not at all if a member is too old.
+   * Refuses the writes that have waited long enough. If all members support the format, a write waits until its
+   * deadline. If their support is still unknown, it waits briefly. If a member is too old, it is refused at once.
    */
   #refuseHopeless(formatOfAll: number | null, nowMs: number): void {
     if (formatOfAll === null) this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);

@@ -2,8 +2,8 @@ import type { Command, Op } from "@raftkv/fsm";
 
 /**
  * Returns true if a write needs more disk space, and so must be refused on a full disk (W12). Deletes and compactions
- * are allowed because they free space, and sessions because the command line opens one to run them. Keep-alives are
- * allowed because a live client's lease would otherwise expire and take its keys with it (F5).
+ * are allowed because they free space. Sessions are allowed because the CLI needs one to send those commands.
+ * Keep-alives are allowed so that a live client does not lose its lease and the lease's keys (F5).
  */
 export function growsStore(command: Command, hasStream: (name: Uint8Array) => boolean): boolean {
   switch (command.kind) {
