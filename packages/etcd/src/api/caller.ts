@@ -19,7 +19,6 @@ export interface ReadSpec<Result> {
   readonly needs?: Read<Result>["needs"];
   /** Performs the read. The node runs it again if the leader's lease expired in the meantime (R19). */
   run(data: ServiceData): Result | Promise<Result>;
-  /** Frees a result that will not be delivered. */
   discard?(result: Result): void;
   /** Estimates the size of the response that will be built from the result. */
   bytesOf?(result: Result): number;

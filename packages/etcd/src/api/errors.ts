@@ -70,7 +70,6 @@ const AUTH_ERRORS: Readonly<Record<string, Status>> = {
 
 export type ResultOf<Kind> = Extract<CommandResult, { readonly kind: Kind }>;
 
-/** Creates an error that has no equivalent in etcd. */
 export function ownError(code: number, text: string): Status {
   return { code, message: `raftkv: ${text}` };
 }

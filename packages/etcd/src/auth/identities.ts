@@ -4,7 +4,6 @@ import type { Call, Connection } from "../grpc/call.js";
 /** The size of the identity cache. A proxy sends the tokens of many users over one connection. */
 const USERS_MAX = 64;
 
-/** The user who makes a call, and the service connection that issues requests as that user. */
 export interface Identity {
   readonly login: Login;
   readonly link: ServiceConnection;

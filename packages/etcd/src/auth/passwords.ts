@@ -19,10 +19,7 @@ export function newPasswordOf(request: {
     : invalid(`a password must be at most ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/**
- * Returns the password's bytes. If 0.2.0 would have hashed different bytes, those are `legacyForm`.
- * @throws {StatusError}
- */
+/** Returns the password's bytes, plus the bytes that 0.2.0 hashed if those differ. @throws {StatusError} */
 export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
   if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
   const password = bytesOf(given) ?? NO_BYTES;

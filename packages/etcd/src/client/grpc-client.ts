@@ -100,7 +100,6 @@ export class GrpcStream<Request, Response> {
     this.#stream.destroy();
   }
 
-  /** Returns the next response, or null after the last one. */
   async next(): Promise<Response | null> {
     return (await this.#responses.next()).value ?? null;
   }

@@ -26,7 +26,6 @@ import {
   readQueueEnds,
 } from "./queue.js";
 
-/** Implements the services `v3lockpb.Lock` and `v3electionpb.Election`. */
 export function concurrencyRoutes(member: LocalMember): Route[] {
   // Most errors get the code `unknown`, because etcd's own lock and election services keep only an error's message.
   const serve: typeof asyncRoute = (_member, method, answer) =>

@@ -5,7 +5,7 @@ import type { ServedRoute } from "../grpc/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 
-/** Turns the requests on one HTTP/1.1 connection into calls. */
+/** Turns the requests on one HTTP/1.1 connection into gateway calls. */
 export class GatewayConnection extends ServedConnection {
   /** The unfinished responses. Only the first writes to the socket, and Node.js buffers the others separately. */
   readonly #responses = new Set<ServerResponse>();

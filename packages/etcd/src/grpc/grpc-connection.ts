@@ -32,11 +32,10 @@ export interface GrpcConnectionOptions {
   readonly shared: Shared;
   readonly host: ProtocolHost;
   readonly routes: ReadonlyMap<string, ServedRoute>;
-  /** Returns the gateway route for a URL: undefined for an unknown gateway path, null for any other path. */
+  /** Returns the route for a URL: undefined for an unknown gateway path, null for a path outside the gateway. */
   readonly jsonRoute: (url: string) => ServedRoute | undefined | null;
   /** If not null, every call fails with this status. */
   readonly refusal: Status | null;
-  /** Called when the connection has frames waiting for `flush`. */
   readonly onDirty: (connection: GrpcConnection) => void;
 }
 

@@ -144,7 +144,6 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.wake();
   }
 
-  /** Schedules the waiting calls for dispatch if the connection can accept requests. */
   protected wake(): void {
     if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#isOpen) return;
     this.#isWakeScheduled = true;

@@ -3,7 +3,6 @@ import { STATUS } from "./status.js";
 
 const CODE_NAMES = Object.keys(STATUS);
 
-/** A route that counts its finished calls by status code. */
 export class ServedRoute {
   readonly route: Route;
   readonly #counts = new Float64Array(CODE_NAMES.length);

@@ -133,7 +133,7 @@ export class EtcdServer implements ProtocolHandler {
     for (const connection of dirty) connection.flush();
   }
 
-  /** Returns the gateway route for a URL: undefined for an unknown gateway path, null for any other path. */
+  /** Returns the route for a URL: undefined for an unknown gateway path, null for a path outside the gateway. */
   #jsonRoute(url: string): ServedRoute | undefined | null {
     const path = GATEWAY_PATH.exec(url)?.[1];
     return path === undefined ? null : this.#byJsonPath.get(path);

@@ -69,7 +69,6 @@ export class Http2Connection {
   readonly #budget: ControlBudget;
   readonly #blocks: HeaderBlocks;
   readonly #pings: PingAnswers;
-  /** The DATA bytes received since the connection window was last replenished. */
   #receivedBytes = 0;
   /** The deadline for the client's SETTINGS or, after we have closed our side, for the client's close. */
   #dueAtMs: number;
@@ -115,7 +114,6 @@ export class Http2Connection {
     return this.#writer.unsentBytes + this.streams.sender.endedBytes;
   }
 
-  /** The memory held by incomplete frames and header blocks. */
   get partialBytes(): number {
     return this.#reader.keptBytes + this.#blocks.keptBytes;
   }

@@ -41,7 +41,6 @@ export class FrameWriter {
     this.#buffer.set(payload, at);
   }
 
-  /** Writes a frame whose payload is one 32-bit integer. */
   word(type: number, streamId: number, value: number): void {
     const at = this.#begin(type, 0, streamId, 4);
     this.#buffer.writeUInt32BE(value, at);

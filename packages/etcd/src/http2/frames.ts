@@ -81,7 +81,7 @@ export function checkShape({ type, flags, streamId, from, to }: Frame): void {
     throw new ConnectionError(ERROR.frameSize, `${shape.name} came with ${to - from} bytes`);
 }
 
-/** Removes the padding from the payload of a DATA or HEADERS frame. @throws {ConnectionError} */
+/** @throws {ConnectionError} if the padding is longer than the frame. */
 export function stripPadding(frame: Frame): void {
   if ((frame.flags & FLAG.padded) === 0) return;
   if (frame.from < frame.to) frame.to -= frame.bytes[frame.from] as number;

@@ -22,7 +22,6 @@ export class HeaderBlocks {
     this.#decoder = new HeaderDecoder(bytesMax);
   }
 
-  /** While a block is unfinished, only its CONTINUATION frames may arrive. */
   get isUnfinished(): boolean {
     return this.#streamId !== 0;
   }

@@ -25,14 +25,12 @@ export interface StreamsOptions {
   readonly budget: ControlBudget;
   readonly streamsMax: number;
   readonly windowBytes: number;
-  /** Handles a new request and may respond synchronously. Returns null to ignore the rest of the request. */
   readonly onRequest: (stream: Stream, head: RequestHead) => StreamListener | null;
 }
 
 /** Manages the lifecycle of one connection's streams (RFC 9113, 5.1). The frame handlers throw `ConnectionError`. */
 export class Streams {
   readonly sender: Sender;
-  /** The highest stream ID that the client has used. */
   lastId = 0;
   /** True after GOAWAY has been sent. New streams are then refused. */
   isDraining = false;

@@ -165,7 +165,7 @@ function refuseAfterWrite(member: LocalMember, revision: number, error: unknown)
   return refuse(ownError(STATUS.unknown, text));
 }
 
-/** Runs a read-only transaction without going through the log. */
+/** A read-only transaction does not go through the log. */
 function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<CommandResult> {
   return caller.read({
     linearizable,

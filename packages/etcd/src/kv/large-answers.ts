@@ -118,7 +118,6 @@ async function entriesAt({ key, range_end }: Keys, revision: number, read: ReadR
   return (await read(request)).slice(0, -1);
 }
 
-/** Flattens the operations in order, including both branches of nested transactions. */
 function operationsOf(branch: readonly RequestOp[]): RequestOp[] {
   return branch.flatMap((op) =>
     op.request_txn === null ? [op] : operationsOf([...op.request_txn.success, ...op.request_txn.failure]),

@@ -84,7 +84,6 @@ export class RangeScan {
   }
 }
 
-/** Returns the total size of the keys and values. */
 export function bytesOf({ length, numbers }: RangeList["entries"]): number {
   let bytes = 0;
   for (let at = 0; at < length * 8; at += 8)

@@ -3,7 +3,6 @@ import { PAGE_BYTES } from "./range-scan.js";
 /** Once all responses together use this much memory, only the oldest may keep growing. */
 const SHARED_BYTES = 64 * 1024 * 1024;
 
-/** The memory reserved for one response until it has been sent. */
 export interface Reservation {
   bytes: number;
   proceed: (() => void) | null;

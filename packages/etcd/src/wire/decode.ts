@@ -23,7 +23,6 @@ class Reader {
   readonly #limits: DecodeLimits;
   #at = 0;
   #parts = 0;
-  /** The upper 32 bits of the varint that was read last. */
   #high = 0;
 
   constructor(bytes: Buffer, limits: DecodeLimits) {

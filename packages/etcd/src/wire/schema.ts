@@ -135,7 +135,6 @@ export class WireError extends Error {
   override readonly name = "WireError";
 }
 
-/** Bounds the work of decoding one message. */
 export interface DecodeLimits {
   readonly depth: number;
   /** The maximum number of nested messages and list elements. A byte limit is not enough, since each can be tiny. */

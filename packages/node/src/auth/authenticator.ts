@@ -21,7 +21,7 @@ export interface Authenticator {
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null>;
   /** Returns true if the user was deleted or the password was changed after the login. */
   isVoid(login: Login): boolean;
-  /** Queues a password check. Any password is accepted while authentication is off. See `Attempt.legacyForm`. */
+  /** Queues a password check. A wrong password is not an error while authentication is off. */
   login(
     base: Login,
     name: string,

@@ -24,7 +24,6 @@ export function claimedNumber(ticket: string): number {
   return bytes.length === TICKET_BYTES ? bytes.readUIntBE(0, FIELD_BYTES) : 0;
 }
 
-/** Returns the ticket's user, or null if the ticket is invalid or has expired. */
 export function userOfTicket(
   ticket: string,
   users: UsersView,

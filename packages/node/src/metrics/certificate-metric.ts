@@ -1,7 +1,6 @@
 import { Gauge } from "prom-client";
 import type { Registry } from "prom-client";
 
-/** The expiry time of an address's certificate, or null if the address does not use TLS. */
 export interface ShownCertificate {
   readonly certificateExpiresAtMs: number | null;
 }

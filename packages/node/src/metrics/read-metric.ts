@@ -1,7 +1,6 @@
 import { Counter, Gauge } from "prom-client";
 import type { Registry } from "prom-client";
 
-/** Registers a gauge that calls `read` at every scrape. */
 export function gauge(
   registry: Registry,
   name: string,
@@ -19,7 +18,6 @@ export function gauge(
   registry.registerMetric(metric);
 }
 
-/** Registers a counter that calls `read` at every scrape. */
 export function counter(registry: Registry, name: string, help: string, read: () => number): void {
   const metric = new Counter({
     name,

@@ -321,7 +321,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#greeted = true;
   }
 
-  /** Sends a frame immediately, after any buffered output. */
   #send(frame: PackedFrame): void {
     this.#outbox.frame(frame);
     this.#write();

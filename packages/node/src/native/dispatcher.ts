@@ -39,7 +39,7 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly timings: Timings;
 }
 
-/** Routes each request of the native protocol to the component that serves it. */
+/** Routes each native-protocol request to the component that serves it. */
 export class NativeDispatcher {
   readonly #options: NativeDispatcherOptions;
   readonly #reads: Reads;

@@ -19,7 +19,6 @@ export class KeepAlive {
   #heardAtMs = performance.now();
   /** The socket's `bytesRead` at the end of the last complete message, plus the bytes of later pings and pongs. */
   #readAtMessage = 0;
-  /** The number of pings and unsolicited pongs since the last liveness check. */
   #pings = 0;
   #unansweredPings = 0;
   /** The payload of the client's latest unanswered ping. */
@@ -58,7 +57,6 @@ export class KeepAlive {
     this.#ping = null;
   }
 
-  /** Resets the ping count. Called at each liveness check. */
   allowPings(): void {
     this.#pings = 0;
   }

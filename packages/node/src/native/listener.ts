@@ -79,7 +79,6 @@ export class NativeListener implements UpgradeHandler {
     for (const connection of this.#greeted) connection.tellMembers(notice);
   }
 
-  /** Sends the pending replies now, without waiting for the end of the turn. */
   flush(): void {
     this.#flushScheduled = false;
     const connections = this.#toFlush;

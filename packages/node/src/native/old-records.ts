@@ -14,7 +14,6 @@ const WARNINGS_MAX = 100;
 /** Warns about appended records that are past retention. They are accepted, as they may be a backfill. */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
-  /** The ids of the streams that each connection has been warned about. */
   readonly #warned = new WeakMap<Requester, Set<number>>();
 
   constructor(serving: () => ServingGroup | null) {
@@ -56,7 +55,6 @@ export class OldRecords {
   }
 }
 
-/** Returns true if the command appends records with an explicit timestamp. */
 function isDated(command: Command | Op): boolean {
   if (command.kind === "append") return command.timestampMs !== null;
   return command.kind === "txn" && (command.then.some(isDated) || command.else.some(isDated));

@@ -45,7 +45,6 @@ interface HttpActivity {
 
 const TIMED_OUT = "ERR_HTTP_REQUEST_TIMEOUT";
 
-/** The response status for each error code of the HTTP parser. All other codes get 400. */
 const HEAD_ERRORS: Readonly<Record<string, string>> = {
   [TIMED_OUT]: "408 Request Timeout",
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
@@ -115,7 +114,6 @@ export class ConnectionGate {
     return this.#waiting.size;
   }
 
-  /** Marks a connection's handshake as complete. */
   admitted(socket: Duplex): void {
     this.#waiting.delete(socket);
   }
@@ -250,7 +248,7 @@ export class ConnectionGate {
     for (const socket of this.#waiting) socket.destroy();
   }
 
-  /** Closes the connections that are not reading their responses. */
+  /** Closes the connections whose clients are not reading their responses. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
     for (const [socket, activity] of this.#active) {

@@ -1,6 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
 
-/** A client connection of any protocol. */
 export interface MonitoredConnection {
   readonly unsentBytes: number;
   readonly partialBytes: number;

@@ -68,7 +68,7 @@ export interface Protocol {
   leaderChanged?(): void;
   /** Called at each tick once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
-  /** Called after the replies and events of an applied batch, so that the protocol can send them in one write. */
+  /** Called after an applied batch's replies and events, to send them together. Not called after other replies. */
   flush?(): void;
 }
 

@@ -178,7 +178,6 @@ export class TestNodes {
     return options;
   }
 
-  /** Removes a node from `running`, and returns it for the caller to stop. */
   #take(name: string): RunningNode | undefined {
     keepSocketsGoing();
     const node = this.running.get(name);

@@ -81,7 +81,6 @@ export class FairQueue<Item extends Queued> {
     return removed;
   }
 
-  /** Updates the branch sizes after an item has been removed from its line. */
   #taken(item: Item | undefined): Item | null {
     if (item === undefined) return null;
     let branch = this.#root;

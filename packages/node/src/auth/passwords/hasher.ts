@@ -3,7 +3,6 @@ import { Worker } from "node:worker_threads";
 /** Hashes passwords in a worker thread, because Node's async `scrypt` would compete with the log's syncs (A7). */
 export class Hasher {
   readonly #priority: "normal" | "yielding";
-  /** The worker starts on first use, and is restarted after a failure. */
   #worker: Worker | null = null;
   #waiting: { resolve: (hash: string) => void; reject: (error: unknown) => void } | null = null;
 

@@ -37,7 +37,7 @@ export function hashWith(setting: string, password: Uint8Array): string {
   return format({ ln, r, p, salt }) + unpadded(key);
 }
 
-/** Whether version 0.2.0 made this hash. */
+/** Returns true if version 0.2.0 created the hash. */
 export function isLegacyHash(hash: string): boolean {
   return parse(hash).salt.length === RANDOM_BYTES;
 }

@@ -13,7 +13,6 @@ interface Hold {
   readonly held: HeldRevision;
   readonly sinceMs: number;
   reading: number;
-  /** The time when the last page read finished. */
   readMs: number;
 }
 

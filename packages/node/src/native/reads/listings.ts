@@ -9,7 +9,6 @@ import type { ServingData } from "../../group/serving.js";
 import { TOO_LATE } from "../../service/reads/read-path.js";
 import type { ReadContext } from "../../service/reads/read-path.js";
 
-/** The maximum number of streams or keys in one reply. */
 const PAGE_MAX = 1_000;
 const PAGE_BYTES_MAX = 1024 * 1024;
 const DUE_BYTES = 8;

@@ -18,7 +18,6 @@ export function wraps(below: Socket, secure: Socket): boolean {
   );
 }
 
-/** Returns why the socket's certificate is not acceptable, or null if it is. */
 export function certificateFault(socket: Socket, who: CertificateFiles["who"]): string | null {
   // `authorized` is not enough: Node.js sets it for a resumed session even if no certificate was ever presented.
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;

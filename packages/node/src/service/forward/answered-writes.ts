@@ -27,7 +27,6 @@ export class AnsweredWrites {
     this.#serving = serving;
   }
 
-  /** The highest revision that this node has acknowledged. */
   get revision(): number {
     return this.#revision;
   }

@@ -75,7 +75,7 @@ export class Forwarder {
     });
   }
 
-  /** The number of calls that have been sent but not answered. */
+  /** The number of calls that were sent and are still unanswered. */
   get underWay(): number {
     return this.#sent.size;
   }
@@ -341,8 +341,8 @@ export class Forwarder {
 }
 
 /**
- * Returns true if an OVERLOADED result should be retried. There are two reasons. First, an earlier copy may have
- * succeeded, and only a retry can find out. Second, too many results are unconfirmed, which resolves itself quickly.
+ * Returns true if an OVERLOADED result should be retried. If an earlier copy may have succeeded, only a retry can
+ * reveal the outcome. If the cause is too many unconfirmed results, the condition clears quickly.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
   if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;

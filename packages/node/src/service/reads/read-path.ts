@@ -62,7 +62,6 @@ export interface PathRead<Result = unknown> {
   run(data: ServingData, context: ReadContext): Result | Promise<Result>;
   /** Sends the reply, and returns its approximate size. */
   send(result: Result): number;
-  /** Frees a result that will not be sent. */
   discard?(result: Result): void;
   refused(refusal: RequestRefusal): void;
 }

@@ -15,7 +15,6 @@ interface Queue {
 
 export interface ReadSchedulerOptions {
   readonly concurrency: number;
-  /** The maximum number of queued reads per connection. */
   readonly waitingMax: number;
   /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;

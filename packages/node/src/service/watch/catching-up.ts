@@ -7,7 +7,6 @@ import type { Watcher } from "./watcher.js";
 
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
-/** The number of events delivered before yielding to the event loop. */
 const EVENTS_PER_TURN = 1_024;
 /** The number of changes matched between two clock checks. One transaction can contain 100,000 changes (C5). */
 const CHANGES_PER_CHECK = 256;

@@ -98,7 +98,6 @@ function visitAround<Item>(branch: Tree<Item>, name: string, visit: (item: Item)
   visitAround(branch.right, name, visit);
 }
 
-/** Recomputes a node's `reach` after its children have changed. */
 function reaching<Item>(branch: Branch<Item>): Branch<Item> {
   branch.reach = further(further(branch.end, branch.left), branch.right);
   return branch;

@@ -1,6 +1,5 @@
 import type { Watcher } from "./watcher.js";
 
-/** The maximum number of watchers checked per tick. */
 const PER_TICK = 500;
 
 /**

@@ -10,7 +10,6 @@ import type { WatchedKeys } from "./watch-index.js";
 /** Events are sent in pieces of about this size, with a check for backpressure after each piece. */
 const PIECE_BYTES = 256 * 1024;
 
-/** The destination of the events of one or more watches. */
 export interface EventSink {
   /** The bytes that are still buffered in this process because the client has not read them. */
   readonly unsentBytes: number;
@@ -148,7 +147,6 @@ export class Watcher {
     this.#form.progress(revision);
   }
 
-  /** Returns true if events have been sent since the last call. */
   takeHasSent(): boolean {
     const hasSent = this.#hasSent;
     this.#hasSent = false;
