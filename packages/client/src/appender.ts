@@ -81,7 +81,7 @@ export class Appender {
   #reporting: Batch | null = null;
   #unanswered = 0;
   #waiters: Waiter[] = [];
-  /** Appends made from inside a callback. They go first, because other appends may be waiting for that callback. */
+  /** Appends made inside a callback. They are admitted first, since `#waiters` may be waiting for it to return. */
   #callbackWaiters: Waiter[] = [];
   #failure: RaftKvError | null = null;
   #closed = false;
@@ -97,8 +97,8 @@ export class Appender {
 
   /**
    * Appends a batch. With a callback, the promise resolves once the batch is accepted, which is immediate unless the
-   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result.
-   * Inside another callback it does so as soon as the reply arrives, since waiting for its turn would deadlock.
+   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result,
+   * in batch order. If `append` is called inside a callback, the result skips that order, which avoids a deadlock.
    *
    * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
    * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
@@ -131,7 +131,7 @@ export class Appender {
 
   /**
    * Resolves when all batches appended so far are durable and their callbacks have run. Inside a callback, it waits
-   * neither for callbacks nor for outside appends that are not accepted yet. The appender stays open.
+   * only for the replies to batches that are already accepted or were appended by a callback. The appender stays open.
    * @throws {RaftKvError} the error of the first failed batch, or TIMEOUT if some batch is still unanswered.
    */
   async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
@@ -205,7 +205,7 @@ export class Appender {
     });
   }
 
-  /** Outside a callback, batches that wait for their callback count too, so slow callbacks apply backpressure. */
+  /** Answered batches whose callbacks have not started also limit outside callers, which provides backpressure. */
   #hasRoom(isInside: boolean): boolean {
     if (this.#unanswered >= this.pipelineSize) return false;
     return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;
@@ -253,7 +253,6 @@ export class Appender {
     for (const waiter of waiters) waiter.refuse(error);
   }
 
-  /** Runs the callbacks one at a time, in batch order. */
   async #runCallbacks(): Promise<void> {
     this.#isReporting = true;
     for (;;) {
@@ -280,10 +279,9 @@ export class Appender {
     this.#isReporting = false;
   }
 
-  /** Resolves when every batch so far is answered and, unless called inside a callback, its callback has run. */
   async #settled(): Promise<void> {
     const isInside = this.#isInside;
-    // Outside appends may be waiting for a slot that is freed only when this callback returns.
+    // An append made outside a callback may be waiting for this callback to return, so waiting for it could deadlock.
     const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
     const reporting = this.#reporting === null || isInside ? [] : [this.#reporting];
@@ -300,12 +298,10 @@ export function toPipelineSize(size: number): number {
   return Math.min(PIPELINE_SIZE.max, Math.max(PIPELINE_SIZE.min, Math.trunc(size) || PIPELINE_SIZE.min));
 }
 
-/** Also recognizes the thenables of other libraries. */
 function isPromise(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
 function toCall(operations: readonly Operation[], requests: Requests): TxnCall {
   if (!Array.isArray(operations) || operations.length === 0) {
     throw new RaftKvError("INVALID_ARGUMENT", "a batch is an array of at least one operation");

@@ -9,7 +9,7 @@ export type KindOf<K extends Bytes> = K extends string ? string : Uint8Array;
 
 /**
  * @throws {RaftKvError} INVALID_ARGUMENT for anything but a string or a Uint8Array, and for a string with a lone
- * surrogate. UTF-8 cannot encode those, so two different keys would collide.
+ * surrogate. UTF-8 encodes every lone surrogate as U+FFFD, so different keys would collide.
  */
 export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (typeof bytes === "string") {

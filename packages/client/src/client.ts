@@ -148,7 +148,7 @@ export class Client {
     return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
   }
 
-  /** Atomically adds to a key's number (0 if missing). Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW. */
+  /** Atomically adds to a counter, which starts at 0. Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW. */
   increment(key: Bytes, by: number | IncrementOptions = 1, ...surplus: []): Promise<IncrementResult> {
     let call: Call;
     try {
@@ -179,9 +179,9 @@ export class Client {
   }
 
   /**
-   * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page.
-   * @throws {RaftKvError} the errors of `get`, and COMPACTED if that revision is compacted during the iteration. After
-   * each page except the first, the node protects the revision from compaction for one minute.
+   * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page. From
+   * the second page on, each read protects that revision from compaction for one minute.
+   * @throws {RaftKvError} the errors of `get`, and COMPACTED if the revision is compacted during the iteration.
    */
   async *range<K extends Bytes>(
     keys: Range<K>,
@@ -229,8 +229,9 @@ export class Client {
   }
 
   /**
-   * Runs `body` and commits its writes atomically, provided that nothing it read has changed. Otherwise `body` runs
-   * again, so it must be safe to repeat. Resolves with the result of `body`. If `body` throws, nothing is written.
+   * Runs `body` and commits its writes atomically, provided that no key it read has changed. If a key has changed,
+   * `body` runs again, so it must be safe to repeat. Resolves with the body's result. If `body` throws, nothing is
+   * written.
    * @throws {RaftKvError} TIMEOUT if every attempt conflicted with another writer, and the errors of `put`.
    */
   async stm<Result>(body: StmBody<Result>, options: RequestOptions = NO_OPTIONS): Promise<Result> {
@@ -336,10 +337,7 @@ export class Client {
     return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#shared);
   }
 
-  /**
-   * Discards the history before `revision`.
-   * @throws {RaftKvError} COMPACTED if it is already discarded, FUTURE_REVISION, and the errors of `put`.
-   */
+  /** Discards the history before `revision`. Fails like `put`, or with COMPACTED or FUTURE_REVISION. */
   async compact(revision: number, options: RequestOptions = NO_OPTIONS): Promise<{ readonly floor: number }> {
     REQUEST_OPTIONS.check("compact", options);
     const call = compactCall(toCount("revision", revision, 0));

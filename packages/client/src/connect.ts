@@ -8,8 +8,8 @@ import { unavailable } from "./requests/outcome.js";
 
 /**
  * Connects to a cluster. Resolves once one node has accepted the connection and the other endpoints have had a moment
- * to confirm that they belong to the same cluster. It does not wait for a leader, because a cluster without one still
- * serves serializable gets. If `signal` aborts, it rejects with the signal's reason.
+ * to confirm that they belong to the same cluster. A leader is not required, because a cluster without a leader still
+ * serves serializable gets. If `signal` aborts, the promise rejects with the signal's reason.
  * @throws {RaftKvError} INVALID_ARGUMENT; UNAVAILABLE if no endpoint answered within `timeoutMs`; WRONG_CLUSTER,
  * UNSUPPORTED_VERSION or TLS_FAILED if every endpoint failed permanently; MIXED_CLUSTERS if the endpoints belong to
  * different clusters and `clusterId` is not set; LOGIN_FAILED if the password is wrong. If no leader is available to
@@ -40,7 +40,7 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         finder.otherClusters.connected();
         resolve();
       };
-      // If this process was stalled, a reply may have arrived in time and still be unread.
+      // Wait one event-loop turn, because a stalled process may not yet have read a reply that arrived in time.
       const afterReading = (): void => {
         lastLook = setImmediate(succeed);
       };
@@ -62,7 +62,7 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         if (refusal !== null) fail(refusal);
         else if (finder.limits === null) return;
         else if (finder.hasHeardAll) succeed();
-        // A slow first reply suggests a slow machine or network, so the other endpoints get the same time again.
+        // Wait for the other endpoints at least as long as the first one took, in case the machine or network is slow.
         else
           lastCall ??= setTimeout(
             afterReading,

@@ -21,17 +21,15 @@ export interface CheckedRange {
   readonly asText: boolean;
 }
 
-/** Copies a range that is needed after the call returns, when the caller may reuse its arrays. */
+/** Copies a range, because the caller may reuse its arrays after the call returns. */
 export function ownRange({ start, end }: KeyRange): KeyRange {
   return { start: new Uint8Array(start), end: end === null ? null : new Uint8Array(end) };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toKeyRange(given: Bytes | Range): CheckedRange {
   if (isBytes(given)) {
     return { range: singleKey(toBytes("key", given)), asText: typeof given === "string" };
   }
-  // JavaScript callers can pass anything here.
   const fields = given as { prefix?: unknown; start?: unknown; end?: unknown } | null | undefined;
   if (fields?.prefix !== undefined) {
     const range = prefixRange(toBytes("key", fields.prefix));
@@ -48,7 +46,6 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
   return { range: { start, end }, asText: typeof fields.start === "string" };
 }
 
-/** Checks the field names of a range argument and of the options. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkKeysAndOptions<Options extends object>(
   call: string,
   keys: Bytes | Range,
@@ -75,7 +72,6 @@ export function checkKeysAndOptions<Options extends object>(
   checkFields(keys, others);
 }
 
-/** Checks the field names of a range for a call that takes no options. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function checkRangeFields(keys: Bytes | Range): void {
   if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
@@ -84,7 +80,7 @@ export function checkRangeFields(keys: Bytes | Range): void {
 export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
   const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
-  // Options that contain the range are the caller's own object, as in `delete(plan.keys, plan)`.
+  // If the options contain the range, as in `delete(plan.keys, plan)`, their `limit` is taken to be unrelated data.
   if (hasLimit(keys) || (hasLimit(options) && !Object.values(options).includes(keys)))
     refuseOption(`${call}() has no option "limit": it deletes all keys of the range`);
 }
@@ -93,7 +89,7 @@ function hasFields(keys: Bytes | Range): keys is Range {
   return typeof keys === "object" && keys !== null && !isBytes(keys) && !Array.isArray(keys);
 }
 
-/** Extra fields are allowed, as in a catalog route. A misspelled `end` is not, since the range would be unbounded. */
+/** Tolerates extra fields, such as a route's. Rejects misspelled ones, since a range without `end` is unbounded. */
 function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
   if (has("prefix") && (has("start") || has("end")))

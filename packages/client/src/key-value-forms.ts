@@ -4,7 +4,6 @@ import type { Bytes } from "./bytes.js";
 /** Control characters other than tabs and line breaks. Valid UTF-8 that contains one is probably binary data. */
 const CONTROL = /[^\P{Cc}\t\n\r]/u;
 
-/** Wraps the bytes in a Buffer without copying them. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

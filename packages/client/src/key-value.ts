@@ -4,7 +4,6 @@ import type { KeyValue as WireKeyValue } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
 import { asBuffer, readable, textOrBase64 } from "./key-value-forms.js";
 
-/** The metadata of a key. */
 export interface KeyMetadata {
   readonly createRevision: number;
   readonly modRevision: number;
@@ -12,7 +11,7 @@ export interface KeyMetadata {
   readonly lease: number;
 }
 
-/** A KeyValue as printed by `--json`. If a key or value is not UTF-8, its text field is null and base64 is used. */
+/** A KeyValue as printed by `--json`. A key or value that is not UTF-8 appears in the base64 field instead. */
 export interface KeyValueJson extends KeyMetadata {
   readonly key: string | null;
   readonly keyBase64: string | null;
@@ -52,7 +51,7 @@ export class KeyValue<K extends Bytes = Bytes> {
     return toText(this.value);
   }
 
-  /** Called by `JSON.stringify`. It always exists, and is optional only so that test fakes can omit it. */
+  /** Called by `JSON.stringify`. The method always exists, and is typed as optional so that test fakes can omit it. */
   toJSON?(): KeyValueJson {
     const [key, keyBase64] = textOrBase64(this.key);
     const [value, valueBase64] = textOrBase64(this.value);
@@ -61,7 +60,7 @@ export class KeyValue<K extends Bytes = Bytes> {
   }
 }
 
-// This formats a KeyValue for `console.log`. It is on the prototype, so it does not affect size, equality or spread.
+// Formats a KeyValue for `console.log`. The hook is on the prototype so that equality and spreading ignore it.
 Object.defineProperty(KeyValue.prototype, inspect.custom, {
   configurable: true,
   writable: true,

@@ -10,7 +10,7 @@ import type { RequestOptions } from "./options/options.js";
 import { noteLeaseOptions } from "./options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
-/** This is below the cluster's default limit for one request. */
+/** This number is below the cluster's default limit on operations per request. */
 const LEASES_IN_REQUEST_MAX = 512;
 
 /** Leases that become due within this window are renewed together. */
@@ -33,7 +33,6 @@ export class LeaseKeeper {
   }
 
   async grant(options: LeaseOptions): Promise<Lease> {
-    // A JavaScript caller may call `lease()` without options.
     const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
     noteLeaseOptions(options);
     toCallback("onLost", options.onLost);
@@ -45,12 +44,11 @@ export class LeaseKeeper {
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
-    // The grant was delayed, perhaps by an election. Renew it now, or it would be lost before its first keep-alive.
+    // The grant was slow, perhaps because of an election. Renew the lease now, before it counts as lost.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
     return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
   }
 
-  /** Starts keeping an existing lease alive. @throws {RaftKvError} LEASE_NOT_FOUND. */
   async attach(lease: number, options: AttachOptions): Promise<Lease> {
     toCallback("onLost", options.onLost);
     const marginPercent = toMarginPercent(options.marginPercent);
@@ -76,7 +74,6 @@ export class LeaseKeeper {
     this.#leases.delete(lease);
   }
 
-  /** Queues the lease for the next keep-alive request. */
   renew(lease: Lease): void {
     this.#due.push(lease);
     if (this.#due.length === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);

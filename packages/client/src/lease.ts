@@ -10,8 +10,8 @@ import type { RequestOptions } from "./options/options.js";
 /** An option shared by leases, locks and elections. */
 export interface MarginOption {
   /**
-   * If renewal keeps failing, the lease counts as lost while this percentage of its TTL is still left, so that its
-   * holder can stop before another starts. From 1 to 50; defaults to 10.
+   * If renewal keeps failing, the lease counts as lost while this percentage of its TTL is still left. The holder then
+   * has time to stop before another holder starts. From 1 to 50; defaults to 10.
    */
   readonly marginPercent?: number | undefined;
 }
@@ -38,7 +38,6 @@ const MARGIN_PERCENT = 10;
 /** Renewal starts after a third of the TTL, and a larger margin would leave too little time for the reply. */
 const MARGIN_PERCENT_MAX = 50;
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toMarginPercent(value: number | undefined): number {
   if (value === undefined) return MARGIN_PERCENT;
   if (Number.isFinite(value) && value >= 1 && value <= MARGIN_PERCENT_MAX) return value;
@@ -47,8 +46,8 @@ export function toMarginPercent(value: number | undefined): number {
 }
 
 /**
- * A lease. Keys attached to it are deleted when it ends. The client renews it until it is revoked or the client is
- * closed. If renewal does not succeed in time, or the cluster no longer knows the lease, it is permanently lost.
+ * A lease, whose keys are deleted when it ends. The client renews the lease until it is revoked or the client closes.
+ * The lease is lost for good if a renewal does not succeed in time, or if the cluster no longer knows the lease.
  */
 export class Lease {
   readonly id: number;
@@ -120,13 +119,13 @@ export class Lease {
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** Schedules the renewal after a third of the TTL, and the loss for when only the margin is left. */
+  /** Sets two timers: one renews the lease after a third of the TTL, the other reports it lost at the margin. */
   #rearm(): void {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();
     const spentMs = this.ttlMs - leftMs;
     const untilLostMs = leftMs - this.#marginMs;
-    // Retries speed up near the deadline, so that the lease is not lost during a pause after the cluster recovers.
+    // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
     const pauseMs = Math.min(this.ttlMs / 10, untilLostMs / 4);
     const keepInMs = Math.max(pauseMs, this.ttlMs / 3 - spentMs, 1);
     this.#keepTimer = timer(keepInMs, () => this.#keeper.renew(this));
@@ -136,7 +135,7 @@ export class Lease {
   #expire(): void {
     const leftMs = this.#untilMs - this.#marginMs - performance.now();
     if (leftMs > 0) {
-      // A delay above the timer maximum takes several timers.
+      // The timer fired early, which happens when the delay exceeds TIMER_MS_MAX.
       this.#lossTimer = timer(leftMs, () => this.#expire());
       return;
     }

@@ -79,7 +79,6 @@ export class Members {
    */
   async add(name: string, options: AddMemberOptions): Promise<readonly MemberInfo[]> {
     ADD_OPTIONS.check("members.add", options, name);
-    // A JavaScript caller may call `add("n4")` without options.
     const { learner, peer, witness } = (options as AddMemberOptions | undefined) ?? { peer: undefined };
     const member = { name: toText("name", name), peer: toText("peer", peer) };
     const change = {
@@ -108,8 +107,8 @@ export class Members {
   }
 
   /**
-   * Removes a member. If it is the leader, it transfers leadership first. The name is resolved to a server id up front,
-   * so a delayed request cannot remove a later member of the same name.
+   * Removes a member. A leader that is being removed transfers leadership first. The name is resolved to a server id up
+   * front, so a delayed request cannot remove a later member of the same name.
    * @throws {RaftKvError} MEMBER_NOT_FOUND (also if it is already removed), QUORUM_AT_RISK, and the errors of `put`.
    */
   async remove(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {

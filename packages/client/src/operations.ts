@@ -192,7 +192,6 @@ export function del<K extends Bytes>(
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
 }
 
-/** Rejects a value from a JavaScript caller that is not an operation. */
 export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
   throw new RaftKvError(
@@ -206,7 +205,7 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   const { anyKey, lease, ttlSeconds } = fields;
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    // In 0.1.0 a put had no ttlSeconds, so older programs may pass it the lease's options object.
+    // In 0.1.0 `put` had no ttlSeconds, so an older program may reuse the options object of its lease for `put`.
     warnOfOption("ttlSeconds is ignored for a key with a lease: give only one of them");
     ttlMs = 0;
   }
@@ -214,14 +213,13 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toIncrement<Fields extends IncrementFields>(
   key: Bytes,
   given: number | Fields,
   names: OptionNames<Fields>,
   surplus: readonly unknown[],
 ): TxnIncrement {
-  // A JavaScript caller may pass options third, as for `put`. Ignoring them would create a key that never expires.
+  // A JavaScript caller may pass `{ ttlSeconds }` as a third argument. If that were ignored, the key would not expire.
   if (surplus[0] !== undefined) {
     const message = "increment() takes two arguments, as in increment(key, { by: 1, ttlSeconds: 60 })";
     throw new RaftKvError("INVALID_ARGUMENT", message);
@@ -238,7 +236,6 @@ export function toIncrement<Fields extends IncrementFields>(
   return { kind: "increment", key: toBytes("key", key), by: by + 0, ttlMs };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toLeaseId(lease: Lease | number | undefined): number {
   if (lease === undefined) return 0;
   // An invalid lease from a JavaScript caller must not be ignored, or the key would never expire.
@@ -250,7 +247,6 @@ export function toLeaseId(lease: Lease | number | undefined): number {
   );
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toSelection(
   range: CheckedRange["range"],
   given: Selection,

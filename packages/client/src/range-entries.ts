@@ -14,7 +14,6 @@ const SHARED_BYTES = 16 * 1024;
 const KEYS = Buffer.allocUnsafeSlow(SHARED_BYTES);
 const KEYS_VIEW = new DataView(KEYS.buffer);
 
-/** Converts the entries of a range reply into KeyValues. */
 export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asText: boolean): KeyValue[] {
   const entries: KeyValue[] = [];
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
@@ -50,8 +49,8 @@ export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asT
 }
 
 /**
- * Decodes all keys of a block as one string, which is several times faster than decoding each key. Returns null if they
- * overflow `KEYS` or contain a multi-byte character, since byte offsets must equal string offsets.
+ * Decodes all keys of a block as one string, which is several times faster than decoding each key. Returns null if the
+ * keys do not fit in `KEYS`, or if a multi-byte character makes string offsets differ from byte offsets.
  */
 function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: number): string | null {
   let length = 0;
@@ -66,7 +65,7 @@ function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: 
   return text.length === length ? text : null;
 }
 
-/** Converts to a small integer if possible. V8 would otherwise allocate a heap number for each field that stores it. */
+/** Reads a number as an int32 if it fits. V8 stores an int32 inline, but allocates a heap object for a float. */
 function wholeAt(numbers: Float64Array, at: number): number {
   const number = numbers[at] as number;
   const whole = number | 0;

@@ -35,8 +35,8 @@ const RANGE_OPTIONS = new OptionNames<RangeOptions>(
   { ignores: WRITE_NAMES, mayBeCallback: true },
 );
 /**
- * `count` tolerates `limit`, because a program that shows a page and its total may pass both calls the same options. It
- * does not tolerate revision filters, because ignoring them would give a wrong count.
+ * `count` tolerates `limit`, because a program may pass the same options to `getRange` for a page and to `count` for
+ * the total. Revision filters are not tolerated, because ignoring them would give a wrong count.
  */
 const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
@@ -62,7 +62,6 @@ export class RangeReader {
     this.#settings = settings;
   }
 
-  /** Fetches each page on demand. @param method the method name for error messages. */
   async *pages(
     method: string,
     keys: Range,
@@ -135,7 +134,6 @@ export class RangeReader {
   }
 }
 
-/** Returns the part of the range that remains to be read after `key`, or null if none does. */
 function remainingRange(
   key: Uint8Array,
   range: KeyRange,

@@ -12,7 +12,6 @@ export interface PutResult<K extends Bytes = Bytes> {
 export interface DeleteResult<K extends Bytes = Bytes> {
   /** The store revision after the deletion. It is unchanged if nothing was deleted. */
   readonly revision: number;
-  /** The number of deleted keys. */
   readonly deleted: number;
   /** The deleted entries. They are present only with the `previous` option. */
   readonly previous?: readonly KeyValue<K>[];

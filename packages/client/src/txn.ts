@@ -66,9 +66,8 @@ export class Txn<K extends Bytes = Bytes> {
   }
 
   /**
-   * Runs the transaction atomically, at one revision.
-   * @throws {RaftKvError} the errors of `put`, including INVALID_ARGUMENT if a key is put twice or both put and
-   * deleted.
+   * Runs the transaction atomically, at one revision. It fails like `put`. Putting a key twice, or both putting and
+   * deleting it, is an INVALID_ARGUMENT.
    */
   commit(options: RequestOptions = NO_OPTIONS): Promise<TxnResult<K>> {
     try {

@@ -12,7 +12,6 @@ export interface Credentials {
   password(): Promise<Uint8Array>;
 }
 
-/** Validates the `user` and `password` options. Returns null if neither is set. */
 export function toCredentials(user: string | undefined, password: Password | undefined): Credentials | null {
   if (user === undefined && password === undefined) return null;
   if (user === undefined || password === undefined) {
@@ -34,7 +33,6 @@ async function ask(password: () => Bytes | Promise<Bytes>): Promise<Uint8Array> 
   }
 }
 
-/** Validates and copies a password. The error message never contains the password. */
 export function toPassword(password: unknown): Uint8Array {
   const bytes = toBytes("password", password);
   // An empty password usually comes from an unset variable, so it is rejected.
@@ -42,7 +40,6 @@ export function toPassword(password: unknown): Uint8Array {
   throw new RaftKvError("INVALID_ARGUMENT", `a password has 1 to ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toName(what: "user" | "role", name: unknown): string {
   if (typeof name === "string" && name !== "" && toBytes(what, name).length <= AUTH_NAME_BYTES_MAX)
     return name;

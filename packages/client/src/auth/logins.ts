@@ -9,7 +9,7 @@ import type { Connection } from "../transport/connection.js";
 import type { Credentials } from "./credentials.js";
 
 const RETRY_MS = { first: 50, last: 1_000 };
-/** How long a connection waits for another connection's password login, whose node may be stalled. */
+/** How long a connection waits for the ticket from another connection's login. That other node may be stalled. */
 const TICKET_WAIT_MS = 1_000;
 /** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
@@ -20,9 +20,9 @@ export interface LoginsOwner {
 }
 
 /**
- * Authenticates a client's connections. A password login returns a ticket, which every member accepts and which is
- * renewed before it expires. The cluster therefore hashes the password only once per client, and not again when all
- * clients reconnect after a failover.
+ * Authenticates a client's connections. A password login returns a ticket that every member accepts, and the client
+ * renews the ticket before it expires. The cluster thus hashes each client's password only once, even if all clients
+ * reconnect after a failover.
  */
 export class Logins {
   /** The error with which the latest login failed permanently, or null. */
@@ -45,17 +45,17 @@ export class Logins {
   }
 
   /**
-   * The ticket that a new connection sends in its hello. A separate login request to a new leader would queue behind
-   * the writes of faster clients. It is null from a rejected login until the next successful one.
+   * The ticket that a new connection sends in its hello, or null if the last login was rejected. Using the hello avoids
+   * a separate login request, which would queue behind other clients' writes on a new leader.
    */
   get ticket(): string | null {
     return this.failure === null ? this.#ticket : null;
   }
 
   /**
-   * Resolves with the error if the cluster rejects the password, and never rejects. Null does not guarantee a login:
-   * authentication may be off, or the node may be unable to check. A request that needs the login is then rejected,
-   * which triggers another call of this method.
+   * Resolves with the error if the cluster rejects the password, and never throws. A null result does not guarantee a
+   * login, because authentication may be off or the node may be unable to check. If a later request is rejected for
+   * lack of a login, this method is called again.
    */
   logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
     const joined = this.#inProgress.get(connection);
@@ -107,7 +107,7 @@ export class Logins {
   async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
       const { enabled, ticket, user } = await this.#ask(connection, proof);
-      // A node that has just started may not know any users yet. It needs no login, so the password is not sent.
+      // A node that has just started may not know any users yet. Such a node requires no login, so no password is sent.
       if (!enabled && proof.kind === "ticket") return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
@@ -142,14 +142,13 @@ export class Logins {
     this.#cancel(this.#renewal);
     this.#renewal = this.#after(delayMs, () => {
       if (this.failure !== null) return;
-      // A new ticket replaces this timer. If none arrives, the timer retries before the old ticket expires.
+      // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
       this.#renewIn(retryMs, retryMs);
       const connection = this.#owner.anyConnection();
       if (connection !== null) void this.logIn(connection, true);
     });
   }
 
-  /** Resolves after `delayMs`, or as soon as `sooner` has settled. */
   #pause(delayMs: number, sooner?: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#after(delayMs, resolve);

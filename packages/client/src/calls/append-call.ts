@@ -16,7 +16,6 @@ export interface AppendResult {
   readonly revision: number;
 }
 
-/** The stream to append to, and the conditions of the append. */
 export type AppendTarget = Pick<TxnAppend, "name" | "fence" | "matchSeq">;
 
 /** A call whose result is an `AppendResult`. */
@@ -25,7 +24,6 @@ export interface RecordsCall extends Call {
   timestampOf(index: number, result: AppendResult): number;
 }
 
-/** Creates a call that appends all parts atomically. */
 export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[]]): RecordsCall {
   return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
 }

@@ -16,11 +16,13 @@ export interface Call {
   readonly isIdempotent: boolean;
   /** Whether the call is sent in a frame without a session. The cluster then cannot deduplicate a resent write. */
   readonly isOutsideSessions?: boolean;
-  /** Whether this is a write of more than `SMALL_BYTES`. When the send window is short, smaller ones go first (C5). */
+  /**
+   * Whether this is a write larger than `SMALL_BYTES`. If the send window is nearly full, small writes go first (C5).
+   */
   readonly isBulk?: boolean;
   /** Whether the call needs protocol version 3 or later. */
   readonly isOfVersion3?: boolean;
-  /** Returns the error with which a node would reject the call, so that the call is never sent. */
+  /** Returns the error that a node would answer with, or null. A call that has such an error is not sent. */
   fault(limits: Limits): RaftKvError | null;
   /** @param predecessor the write of the session that must be applied before this one, or 0. */
   toWire(id: number, deadlineMs: number, predecessor: number): WireRequest;
@@ -28,7 +30,6 @@ export interface Call {
   resultOf(reply: Exclude<Reply, ErrorReply>, connection: Connection): unknown;
 }
 
-/** Returns TOO_LARGE if the key or value exceeds the cluster's limit, and null otherwise. */
 export function bytesFault(key: Uint8Array, value: Uint8Array | null, limits: Limits): RaftKvError | null {
   if (key.length > limits.keyBytes) return tooLarge("key", key.length, limits.keyBytes);
   if (value !== null && value.length > limits.valueBytes) {

@@ -12,7 +12,6 @@ import type { Call } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
-/** The base class of administrative calls about membership and leadership. */
 abstract class MemberCall implements Call {
   abstract readonly op: Op;
   abstract toWire(id: number, deadlineMs: number): WireRequest;
@@ -87,7 +86,7 @@ export class LeaderTransferCall extends MemberCall {
     this.#to = to;
   }
 
-  /** A transfer without a target is not idempotent, because the new leader would transfer leadership again. */
+  /** A transfer without a target is not idempotent: resending it would make the new leader hand over again. */
   override get isIdempotent(): boolean {
     return this.#to !== null;
   }

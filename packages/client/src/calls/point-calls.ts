@@ -82,7 +82,7 @@ export class PutCall extends WriteCall implements Call {
 
 export class GetCall implements Call {
   readonly #key: Uint8Array;
-  /** The key in the form that the caller passed, which the result reuses. */
+  /** The key as the caller passed it, which is also the key of the result. */
   readonly #givenKey: Bytes;
   readonly #linearizable: boolean;
   readonly #revision: number;

@@ -35,7 +35,7 @@ export class RangeCall implements Call {
     return Op.range;
   }
 
-  /** Reads at a fixed revision go to the leader, which pins it between pages. Other nodes may have compacted it. */
+  /** Reads at a fixed revision go to the leader, which pins that revision between pages. Others may compact it. */
   get route(): Route {
     const { linearizable, revision } = this.#page;
     if (!linearizable) return "serializable";

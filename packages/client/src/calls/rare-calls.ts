@@ -59,7 +59,6 @@ class RareCall implements Call {
   }
 }
 
-/** Returns the reply without its protocol fields. */
 function fieldsOf(reply: Answer): unknown {
   const { requestId: _id, op: _op, ...fields } = reply;
   return fields;

@@ -16,7 +16,6 @@ import { SMALL_BYTES, appendBytesFault, bytesFault, rangeFault } from "./call.js
 import type { Call } from "./call.js";
 import { WriteCall } from "./write-call.js";
 
-/** Creates the call for a transaction that is not part of an appender. */
 export function txnCall(transaction: Transaction): Call {
   return isReadOnly(transaction.txn) ? new ReadTxnCall(transaction) : new TxnCall(transaction);
 }
@@ -69,7 +68,7 @@ class ReadTxnCall extends TxnCall {
     return false;
   }
 
-  /** In a frame with a session, the node would mistake this read's request id for that of a session write (F3). */
+  /** If this read were sent in a session, the node would mistake its request id for the id of a write (F3). */
   get isOutsideSessions(): boolean {
     return true;
   }
@@ -80,7 +79,6 @@ export function sizedWire(call: Call): WireRequest {
   return call.toWire(Number.MAX_SAFE_INTEGER, 0, Number.MAX_SAFE_INTEGER);
 }
 
-/** Checks the operation count and the size of the whole transaction. */
 export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): RaftKvError | null {
   const operations = requestWeight(wire) - 1;
   const limit = limits.operationsInTxn;
@@ -93,9 +91,8 @@ export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): 
   return new RaftKvError("TOO_LARGE", message, { limit: limits.frameBytes });
 }
 
-/** @param depth the nesting level, which is 1 for the outermost transaction. */
 function txnFault(txn: Txn, limits: Limits, depth = 1): RaftKvError | null {
-  // A node closes the connection if the nesting is far too deep. Every retry would then fail other requests too.
+  // A node closes the connection on extreme nesting, which would also fail unrelated requests on every retry.
   if (depth > TXN_DEPTH_MAX) {
     const message = `transactions are nested more than ${TXN_DEPTH_MAX} levels deep`;
     return new RaftKvError("INVALID_ARGUMENT", message);

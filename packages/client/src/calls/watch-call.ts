@@ -32,7 +32,7 @@ export class WatchCall implements Call {
     return Op.watch;
   }
 
-  /** Any node has the events, but a node that is cut off from the leader would receive no new ones. */
+  /** A watch needs a node that can reach the leader, because an isolated node receives no new events. */
   get route(): Route {
     return "linearizable";
   }

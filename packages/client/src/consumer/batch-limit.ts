@@ -1,4 +1,4 @@
-/** A failed batch reruns its handlers, so the limit grows only after this many successful commits. */
+/** The limit doubles only after this many commits, because a batch that is too large must be handled again. */
 const COMMITS_UNTIL_GROWTH = 100;
 
 /** The number of records that a consumer puts in one transaction: `batchSize`, or fewer after a batch has failed. */

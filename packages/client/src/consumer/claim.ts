@@ -5,16 +5,16 @@ import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 
-/** A standby takes over this long after the active copy dies. Losing the lease by mistake only repeats a handler. */
+/** A standby takes over this long after the active copy dies. A false takeover only makes a handler run twice. */
 const TTL_SECONDS = 3;
-/** An idle consumer releases its lease after this time, so it costs the cluster nothing and can restart at once. */
+/** An idle consumer releases its lease after this time, which stops the keep-alives and speeds up a restart. */
 const IDLE_MS = 10_000;
 const REVOKE_MS = 1_000;
-/** The timeout of a grant. Records wait for the grant, and a later one would have used up half of its TTL. */
+/** The timeout of a lease grant. It is short because records wait for the grant, and the TTL is already running. */
 const GRANT_MS = 1_500;
-/** How long a copy that was denied a lease works without one before it asks again. */
+/** After a failed grant, a copy works without a lease for this long before it asks again. */
 const UNCLAIMED_MS = 30_000;
-/** These codes mean that the grant was delayed, for example by an election, so it is retried once. */
+/** A grant that fails with one of these codes was only delayed, for example by an election. It is retried once. */
 const DELAY_CODES = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
 /**
@@ -38,7 +38,6 @@ export class Claim {
     this.#options = options;
   }
 
-  /** Whether this copy holds its lease or is temporarily allowed to work without one. */
   get mayWork(): boolean {
     return this.#lease === null ? performance.now() < this.#unclaimedUntilMs : this.#lease.remainingMs > 0;
   }
@@ -89,7 +88,6 @@ export class Claim {
     this.releaseAfter(IDLE_MS, () => {});
   }
 
-  /** Schedules the release of the lease, replacing any earlier schedule. */
   releaseAfter(ms: number, onRelease: () => void): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {

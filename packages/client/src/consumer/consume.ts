@@ -25,7 +25,6 @@ const CONSUME_OPTIONS = new OptionNames<StreamConsumeOptions>({
 });
 const TAKE_OVER_MS = 20_000;
 
-/** Validates the arguments of `Stream.consume` and runs the consumer. */
 export async function consume(
   stream: { readonly context: StreamContext; readonly name: Uint8Array },
   position: Bytes,

@@ -16,7 +16,6 @@ import type { Position } from "./position.js";
 /** Processes one record, writing through `tx`. A retry discards those writes and calls the handler again. */
 export type RecordHandler = (record: StreamRecord, tx: Stm) => unknown;
 
-/** The validated arguments of `consume`. */
 export interface ConsumerConfig {
   readonly context: StreamContext;
   readonly name: Uint8Array;
@@ -36,7 +35,8 @@ const FIRST: Start = { by: "first", at: 0 };
 class RecordFailure extends Error {
   constructor(cause: unknown, { seq }: StreamRecord) {
     super(`the record ${seq} has failed`, { cause });
-    // The original error is rethrown. If it is a primitive or frozen, a warning reports the record instead.
+    // The error is tagged with `recordSeq`. A primitive or frozen error cannot be tagged, so a warning names the
+    // record.
     if (!(cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq)))
       process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
   }
@@ -88,7 +88,7 @@ export class Consumer {
     const found = await this.#key.settle();
     if (found === null) return !(await this.#awaitStream());
     let { position } = found;
-    // The end is fixed at the tail that was seen first. Otherwise a standby copy might never reach it.
+    // Without `follow`, stop at the first tail seen. A standby copy might never catch up with a moving tail.
     if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, found.stream.next);
     if (position.next >= found.stream.next) this.#outageWarning.passed();
     const onwards = { ...plan, from: startOf(position), id: found.stream.id, endSeq: this.#endSeq };
@@ -151,7 +151,7 @@ export class Consumer {
       return true;
     };
     try {
-      // A slow handler uses up the transaction's timeout, so each request still gets a full timeout of its own.
+      // A slow handler may use up the transaction's timeout. `requestMsMin` still gives each request a full timeout.
       const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
       if (!(await transact(context.stm, body, options))) return null;
     } catch (error) {
@@ -186,7 +186,7 @@ export class Consumer {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
     if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
-    // The error does not identify a record, so the batch shrinks until a single record can be blamed.
+    // The error does not say which record caused it, so the batch is shrunk until it holds only one record.
     if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
     else if (isLost && this.#config.plan.follow)
       this.#outageWarning.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));

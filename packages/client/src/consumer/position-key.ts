@@ -19,10 +19,10 @@ const EMPTY_POSITION: Position = {
   stream: null,
   fromTimestampMs: null,
 };
-/** The polling interval during a suspected import, and the number of polls without growth that ends the wait. */
+/** While an import may be running, the stream is polled every `lookMs` until `looks` polls in a row see no growth. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
-/** Reads and writes a consumer's position, and maps it onto the stream that currently has the name (C12). */
+/** Reads and writes a consumer's position, and adjusts it if the stream has been recreated or imported (C12). */
 export class PositionKey {
   readonly key: Uint8Array;
   readonly options: RequestOptions;
@@ -39,7 +39,6 @@ export class PositionKey {
     this.#plan = { ...plan, follow: false, linearizable: true };
   }
 
-  /** @throws {RaftKvError} NOT_A_NUMBER, and the errors of `get`. */
   async read(): Promise<StoredPosition | null> {
     const kv = await this.#context.stm.client.get(this.key, this.options);
     return kv === null ? null : parsePosition(kv);
@@ -56,8 +55,9 @@ export class PositionKey {
   }
 
   /**
-   * Ensures that the key holds a position in the current stream, and returns both. Returns null if the stream is
-   * missing, or is empty and ends before the position. The old position is then kept, since an import may follow.
+   * Makes the stored position valid for the current stream, and returns the position and the stream. Returns null if
+   * the stream is missing, or if it is empty and ends before the position. In both cases the old position is kept,
+   * because an import may be about to restore the records.
    * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
@@ -125,17 +125,21 @@ export class PositionKey {
     return { ...positionAfter(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
   }
 
-  /** Returns whether `record` is the last consumed record. It is used when the stream id is inconclusive. */
+  /** Identifies the last consumed record by digest and timestamp, for cases where the stream id is no evidence. */
   async #isLastConsumed(record: StreamRecord, stored: StoredPosition): Promise<boolean> {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
-    // A timestamp drops only in an import into a cluster with a slower clock, and an import copies the position too.
+    // The timestamps differ. An import can lower a timestamp, if the target's clock is behind, but never raises one. An
+    // import also copies the position, so an original position rules out an import.
     if (isOriginal || isLater(record.timestampMs, stored)) return false;
     return digest !== null || this.#isImported(kv);
   }
 
-  /** A 0.2.0 consumer never writes a position twice, so version 1 or a repeated value indicates an import. */
+  /**
+   * Guesses whether a position without a digest, as 0.2.0 writes it, was imported. An import either creates the key
+   * (version 1) or writes the same value again, which a 0.2.0 consumer never does.
+   */
   async #isImported(kv: KeyValue): Promise<boolean> {
     if (kv.version === 1) return true;
     for (const revision of [kv.modRevision - 1, kv.createRevision]) {

@@ -12,11 +12,11 @@ export interface Position {
   readonly next: number;
   /** The timestamp of the record before `next`, or null if unknown. */
   readonly timestampMs: number | null;
-  /** A hash of the record before `next`. It identifies the stream even if an import changed id and timestamps. */
+  /** A hash of the record before `next`. It identifies the stream even after an import has changed the stream's id. */
   readonly digest: string | null;
   /** The id of the stream, or null if the stream does not exist yet. */
   readonly stream: number | null;
-  /** If set, the consumer starts at the oldest record at or after this time. It is cleared by the first record. */
+  /** If set, the consumer starts at the first record at or after this time. Consuming a record clears the field. */
   readonly fromTimestampMs: number | null;
 }
 
@@ -34,7 +34,6 @@ export interface StoredPosition extends Position {
 
 const DIGEST_LENGTH = 16;
 
-/** Returns the position just after `record`. */
 export function positionAfter(record: StreamRecord, stream: number | null): Position {
   const { seq, timestampMs } = record;
   return { next: seq + 1, timestampMs, digest: digestOf(record), stream, fromTimestampMs: null };
@@ -45,7 +44,6 @@ export function digestOf({ body, headers }: StreamRecord): string {
   return hash.digest("base64url").slice(0, DIGEST_LENGTH);
 }
 
-/** Serializes the position as the value that replaces `old`. */
 export function textOf(position: Position, worker: number, old: KeyValue | null): string {
   const stamp = stampOf(old?.createRevision ?? 0, (old?.version ?? 0) + 1);
   return `${headOf(position)}"worker":${worker},"stamp":"${stamp}"}`;
@@ -56,7 +54,10 @@ export function isSame(one: Position, other: Position): boolean {
   return headOf(one) === headOf(other);
 }
 
-/** Returns compares that hold while the key has this position. They ignore the worker, so a slow handler can commit. */
+/**
+ * Returns compares that succeed while the key holds this position. The compares ignore the worker field, so that a slow
+ * handler can still commit after a takeover.
+ */
 export function stillAt(key: Uint8Array, position: Position): Compare[] {
   const head = headOf(position);
   return [compare(key).value.greaterThan(head), compare(key).value.lessThan(`${head}~`)];

@@ -17,7 +17,7 @@ const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "wit
 /** Options that must be real booleans. A string such as "true" from an environment variable would have no effect. */
 const BOOLEANS = [...SWITCHES, "anyKey", "wait", "sessions"];
 
-/** Bounds the cache of unrelated field names, which may come from a program's data. */
+/** The size limit of `#ownFields`. Field names may come from a program's data, so their number is unbounded. */
 const OWN_FIELDS_MAX = 100;
 
 export const RANGE_FIELDS = ["prefix", "start", "end"];
@@ -33,7 +33,7 @@ interface Leniency {
 /** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
-  /** The accepted names, each mapped to whether it is a boolean option of this call. */
+  /** Maps each accepted name to true if it is a boolean option of this call. */
   readonly #passing: ReadonlyMap<string, boolean>;
   /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
   readonly #ownFields = new Set<string>();
@@ -46,16 +46,11 @@ export class OptionNames<Options extends object> {
     this.#mayBeCallback = mayBeCallback;
   }
 
-  /** Returns whether the name is an option of the call or is deliberately ignored. */
   passes(name: string): boolean {
     return this.#passing.has(name);
   }
 
-  /**
-   * @param call the method name for error messages.
-   * @param subject the call's first argument, which may have been built from the options.
-   * @throws {RaftKvError} INVALID_ARGUMENT, suggesting the closest valid name.
-   */
+  /** Throws INVALID_ARGUMENT for a misspelled option. `subject` is the first argument of the method named `call`. */
   check(call: string, options: Options, subject?: unknown): void {
     if (options === NO_OPTIONS) return;
     if (typeof options !== "object" || options === null) {

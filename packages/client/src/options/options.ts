@@ -24,13 +24,11 @@ export interface ConnectOptions {
   readonly password?: Password;
   /** The timeout of `connect`, and the default timeout of requests. Defaults to 5,000 ms. */
   readonly timeoutMs?: number;
-  /**
-   * Rejects nodes of any other cluster. If omitted, all endpoints must belong to one cluster, which the client pins.
-   */
+  /** Rejects nodes of any other cluster. If omitted, the client stays with the cluster that its endpoints report. */
   readonly clusterId?: string;
   /**
    * Called once for each endpoint that turns out to belong to another cluster after `connect` has resolved. The client
-   * does not use that endpoint. It is never called if `clusterId` is set. The default emits a process warning.
+   * ignores that endpoint. The callback is unused if `clusterId` is set. The default emits a process warning.
    */
   readonly onMixedClusters?: (reason: RaftKvError) => void;
   /** Aborts `connect`. It has no effect once the client is connected. */
@@ -116,7 +114,6 @@ export const HOLDER_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
   mayBeCallback: true,
 });
 
-/** The validated options of `connect`, with defaults filled in. */
 export interface Settings {
   /** The addresses without `https://`, which is also the form in which nodes report each other. */
   readonly endpoints: readonly string[];
@@ -141,9 +138,8 @@ export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
   readonly endpoints: ConnectOptions["endpoints"] | string;
 };
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toSettings(options: GivenConnectOptions): Settings {
-  // `connect()`, `connect("host:port")` and `connect([…])` skip this check and get the error about endpoints instead.
+  // For `connect()`, `connect("host:port")` and `connect([…])`, the error about endpoints below is more helpful.
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
   const given = options as GivenConnectOptions | null | undefined;
@@ -197,14 +193,13 @@ export function toTtlMs(ttlSeconds: number): number {
   throw new RaftKvError("INVALID_ARGUMENT", `ttlSeconds is ${String(ttlSeconds)}: allowed is ${allowed}`);
 }
 
-/** Accepts only non-negative safe integers (J). */
+/** Throws unless the value is a non-negative safe integer (J). */
 export function toCount(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 0 is wanted`);
 }
 
-/** Accepts only non-empty strings. */
 export function toText(name: string, value: string | undefined): string {
   if (typeof value === "string" && value !== "") return value;
   throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is wanted`);

@@ -13,7 +13,9 @@ export function warnOfOption(message: string): void {
   warnOnce([message], () => message);
 }
 
-/** Warns once per unknown field, which may be the program's own. With RAFTKV_UNKNOWN_OPTIONS=refuse, it throws. */
+/**
+ * Warns once per unknown field, since it may be the caller's own data. RAFTKV_UNKNOWN_OPTIONS=refuse throws instead.
+ */
 export function tolerateFields(
   owner: string,
   fields: readonly string[],
@@ -26,7 +28,6 @@ export function tolerateFields(
   warnOfFields(owner, fields, advice);
 }
 
-/** Like `tolerateFields`, for every field of `given` that is not in `names`. */
 export function tolerateUnknownFields(owner: string, given: object, names: readonly string[]): void {
   tolerateFields(owner, unknownFields(given, names), (field) => adviceOn(field, names));
 }

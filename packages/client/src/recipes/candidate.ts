@@ -18,7 +18,6 @@ const LEAVE_MS = 500;
 /** One attempt to reach the head of a queue. */
 export interface Candidacy {
   readonly queue: Queue;
-  /** The value of the candidate's key. */
   readonly value: Bytes;
   readonly ttlSeconds: number | undefined;
   readonly marginPercent: number | undefined;
@@ -45,7 +44,7 @@ class Candidate {
 
   /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
   async wait(): Promise<QueueEntry> {
-    // A TIMEOUT must not claim that the lock is held unless a holder was actually seen.
+    // Until the queue has been read, a TIMEOUT must report an outage rather than claim that the lock is held.
     this.lastFailure = new RaftKvError("UNAVAILABLE", "the queue of waiters could not be read");
     for (let tries = 0; ; tries += 1) {
       try {
@@ -64,7 +63,7 @@ class Candidate {
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
   async tryNow(): Promise<QueueEntry | null> {
-    // The queue is checked before joining, or concurrent non-waiting candidates would block each other.
+    // Check the queue before joining it. If two such candidates joined a queue at once, they could block each other.
     const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
     if (entries.length > 0) return null;
     const entry = await this.#enqueue();
@@ -80,13 +79,13 @@ class Candidate {
     await Promise.race([revoke(this.#lease, this.#outageWarning), delay(LEAVE_MS, { ref: false })]);
   }
 
-  /** A lease that counts as lost may still exist, for example after an election. If so, it and its entry are reused. */
+  /** Reuses the previous lease and its queue entry if the cluster still has them, as it may after a Raft election. */
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
     const options = { signal: this.#cancelled, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
-      // Otherwise a late keep-alive reply would keep the old Lease object renewing forever alongside the new one.
+      // Stop the old Lease object, or a late keep-alive reply would make it go on renewing forever.
       lease.stop();
       try {
         this.#lease = await this.#client.attachLease(lease.id, options);
@@ -139,7 +138,7 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { entries, revision } = await this.#candidacy.queue.entries(query);
     const at = entries.findIndex((entry) => entry.key === key);
-    // After a process stall, the reply may be handled before the lease's timer, although others have since had a turn.
+    // After a process stall, the lease may have expired and the lock moved on, although the loss timer has not fired.
     if (at < 0 || lease.remainingMs === 0) {
       throw new RaftKvError("LEASE_NOT_FOUND", `the queue entry ${key} is lost`, { lease: lease.id });
     }
@@ -190,7 +189,7 @@ async function withCandidate<T>(
 ): Promise<T> {
   const signal = toSignal(options.signal);
   const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, 0);
-  // The caller's signal may live as long as the process, and `AbortSignal.any` would leak memory on it in Node.js 20.
+  // `AbortSignal.any` is avoided here, because in Node.js 20 it leaks memory if the caller's signal is long-lived.
   const cancellation = new AbortController();
   const onAbort = (): void => cancellation.abort(signal?.reason);
   const timeout = new RaftKvError("TIMEOUT", `${timeoutMs} ms have passed`);

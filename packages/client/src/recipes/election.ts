@@ -43,8 +43,8 @@ export interface Leadership {
 
 /**
  * An election has at most one leader, which any client can look up. Candidates lead in the order in which they
- * campaigned, and share their queue with a lock of the same name. The leader's key holds the leader's value, and its
- * create revision is the fencing token.
+ * campaigned, and share their queue with a lock of the same name. The leader's key holds the leader's value. The create
+ * revision of that key is the fencing token.
  */
 export class Election {
   readonly name: string;
@@ -135,8 +135,8 @@ export class Election {
   }
 
   /**
-   * Yields the current leader, then every change of leader or value, in order and across outages. If the loop falls
-   * behind a compaction, it resumes with the current leader. It ends without an error when the client is closed.
+   * Yields the current leader, then every change of leader or value, in order and across outages. If compaction removes
+   * changes that were not yielded yet, the loop resumes with the current leader. Closing the client ends the loop.
    * @throws {RaftKvError} CLOSED if the client was closed before the loop started. On abort, the signal's reason.
    */
   async *observe(options: ObserveOptions = NO_OPTIONS): AsyncGenerator<KeyValue<string>, void, undefined> {
@@ -162,7 +162,6 @@ export class Election {
     }
   }
 
-  /** Yields the current leader, and then the leader after each change to the queue. */
   async *#leaders(
     signal: AbortSignal,
     outageWarning: OutageWarning,

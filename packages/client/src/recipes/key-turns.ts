@@ -1,18 +1,20 @@
-/** A transaction's request for access to some keys. It is granted once no earlier turn conflicts with it. */
+/** A transaction's place in the queues of its keys. A turn is granted once no earlier turn conflicts with it. */
 export interface Turn {
   /** Maps each key name to true if the key is written, and to false if it is only read. */
   readonly keys: ReadonlyMap<string, boolean>;
   /** The number of keys at which an earlier turn still blocks this one. The turn is granted at 0. */
   blockedIn: number;
-  /** Whether the holder keeps losing conflicts. If so, transactions without a turn must not write its keys. */
+  /** Whether the transaction keeps hitting conflicts. If so, transactions without a turn must not write these keys. */
   isUrgent: boolean;
-  /** Whether the holder may run once early, without leaving the queue, to see if it still needs the turn. */
+  /** Whether the transaction may run once ahead of its turn, to find out whether it still needs to write. */
   isInvited: boolean;
   /** Called when the turn is granted or invited. */
   wake: (() => void) | null;
 }
 
-/** An unused turn invites this many waiters per key. The number of runs then doubles each round, so few are wasted. */
+/**
+ * The limit for `inviteBehind`. Each invited waiter may invite two more, so a queue drains fast with few wasted runs.
+ */
 const INVITED_PER_KEY = 2;
 
 /** The queue of turns at one key. `front` holds either one writer or any number of readers. */
@@ -68,8 +70,8 @@ export class KeyTurns {
   }
 
   /**
-   * Invites the waiters at keys that `turn` planned to write but did not. They probably have no reason to write either,
-   * as when a key already exists or stock has run out, and would otherwise run serially for nothing.
+   * Lets waiters run early at the keys that `turn` planned to write but did not. If a key already exists or a stock has
+   * run out, the waiters will probably not write either, so they need not run one at a time.
    * @param used the keys of the last run, in the format of `Turn.keys`.
    */
   inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
@@ -90,7 +92,6 @@ export class KeyTurns {
     return this.#queues.get(name)?.front.has(turn) === true;
   }
 
-  /** Returns the turns at the front of each queue that `turn` has joined. */
   inFrontOf(turn: Turn): Turn[] {
     return [...turn.keys.keys()].flatMap((name) => [...(this.#queues.get(name)?.front ?? [])]);
   }

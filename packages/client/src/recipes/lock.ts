@@ -22,9 +22,7 @@ export interface LockOptions extends MarginOption {
 }
 
 export interface TryLockOptions extends Omit<LockOptions, "wait"> {
-  /**
-   * Returns null if the lock is held. `timeoutMs` covers the whole attempt, and each request has the default timeout.
-   */
+  /** Returns null if the lock is held. `timeoutMs` limits the whole attempt; each request keeps the default timeout. */
   readonly wait: false;
 }
 
@@ -35,13 +33,12 @@ const LOCK_OPTIONS = new OptionNames<LockOptions | TryLockOptions>({
   wait: true,
 });
 
-/** An acquired lock. */
 export class Lock {
   readonly name: string;
   /**
-   * The fencing token: the revision at which the holder joined the queue, which is larger for every later holder. A
-   * protected resource should reject any token below the largest it has seen. A holder that was paused while its lock
-   * expired can then do no harm.
+   * The fencing token, which is the revision at which the holder joined the queue. Every later holder has a larger
+   * token. A protected resource should reject any token below the largest it has seen, so that a holder whose lock
+   * expired during a pause can do no harm.
    */
   readonly token: number;
   /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
@@ -76,7 +73,6 @@ export class Lock {
   }
 }
 
-/** Resolves with null if `wait` is false and the lock is held. */
 export async function acquire(
   client: RecipeClient,
   name: string,

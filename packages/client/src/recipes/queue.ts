@@ -18,7 +18,6 @@ const BACKOFF_MS = { first: 10, last: 500 };
 /** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
 const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
-/** A candidate's entry in a queue. */
 export interface QueueEntry {
   /** The entry's key, which is attached to the lease. */
   readonly key: string;
@@ -35,7 +34,6 @@ export class Queue {
   readonly prefix: string;
   readonly #client: RecipeClient;
 
-  /** @param what the kind of recipe, for error messages. @throws {RaftKvError} INVALID_ARGUMENT. */
   constructor(client: RecipeClient, what: "lock" | "election", name: string) {
     this.prefix = `${toText(`the ${what}'s name`, name)}/`;
     this.#client = client;
@@ -50,7 +48,6 @@ export class Queue {
     return ENTRY_SUFFIX.test(key.slice(this.prefix.length));
   }
 
-  /** Returns all entries in queue order. */
   async entries(
     options: RangeOptions,
   ): Promise<{ readonly entries: readonly KeyValue<string>[]; readonly revision: number }> {
@@ -61,7 +58,7 @@ export class Queue {
   }
 }
 
-/** Extracts the request options, because the next call would reject any other fields. */
+/** Picks out the request options, because `commit` and `getRange` may reject the caller's other fields. */
 export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): RequestOptions {
   return { ...(signal === undefined ? {} : { signal }), ...(timeoutMs === undefined ? {} : { timeoutMs }) };
 }
@@ -85,7 +82,9 @@ export function isTransient(error: unknown): error is RaftKvError {
   return error.retryable || !error.outcomeKnown || FIXED_BY_RETRY.has(error.code);
 }
 
-/** Backs off before a retry, and throws if the signal aborts. Without a signal, it does not keep the process alive. */
+/**
+ * Sleeps before a retry, and throws if the signal aborts. With no signal, the timer does not keep the process alive.
+ */
 export async function pause(tries: number, signal: AbortSignal | null): Promise<void> {
   const options = signal === null ? { ref: false } : { signal };
   await delay(backoffMs(tries, BACKOFF_MS), options).catch(() => signal?.throwIfAborted());

@@ -60,7 +60,7 @@ export class Attempt implements Stm {
   /** The last write of each key. `kv` is null for a deletion. */
   readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
   readonly #appends: Operation[] = [];
-  /** The error of a failed read. It prevents the commit even if the body catches it and treats the key as missing. */
+  /** The error of a failed read. Once it is set, the attempt cannot commit, even if the body caught the error. */
   #failure: Error | null = null;
   #isOver = false;
 
@@ -178,15 +178,13 @@ export class Attempt implements Stm {
     }
   }
 
-  /**
-   * Reads at the snapshot, and renews it after a compaction. Otherwise a body slower than compaction could not finish.
-   */
+  /** Reads at the snapshot's revision. If that is compacted, the snapshot advances, so that a slow body can finish. */
   async #readLater(name: string, from: Promise<{ readonly revision: number }>): Promise<KeyValue | null> {
     for (let snapshot = from, renewals = 0; ; snapshot = this.#snapshot ?? from, renewals += 1) {
       const { revision } = await snapshot;
       try {
         const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
-        // A concurrent read has advanced the snapshot without comparing this key.
+        // A concurrent read has advanced the snapshot without checking this key, so the key must be read again.
         if (snapshot !== this.#snapshot) continue;
         this.#reads.set(name, kv);
         return kv;

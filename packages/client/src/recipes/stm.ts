@@ -8,7 +8,7 @@ import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { AttemptBody } from "./stm-attempt.js";
 
-/** The minimum timeout of a read, because the deadline does not interrupt a run in progress. */
+/** The minimum timeout of a read, so that a run that has passed the deadline can still finish. */
 const READ_MS_MIN = 100;
 /** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
@@ -16,24 +16,23 @@ const COMMIT_MS_MIN = 1_000;
 const TURN_MS_MIN = 100;
 /** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
-/** The maximum backoff, measured in runs, grows by this factor per conflict. That quickly spreads out 100 clients. */
+/** Each conflict multiplies the maximum backoff by this factor, which quickly spreads out even 100 clients. */
 const PAUSE_GROWTH = 4;
 const PAUSE_RUNS_MAX = 64;
-/** A backoff never exceeds the larger of these. Contended runs are slow, so more would outlast the contention. */
+/** A backoff lasts at most `ms` or `runs` runs of the body, whichever is longer. More would outlast the contention. */
 const LONG_PAUSE = { ms: 1_000, runs: 8 };
 /** No backoff or turn may take more than this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
-/** After this many conflicts a transaction is urgent, and other transactions of its client stop overtaking it. */
+/** After this many conflicts a transaction is urgent: the same client's new transactions may not overtake it. */
 const URGENT_CONFLICTS = 2;
 /** After this many conflicts with other clients during one turn, a transaction yields to the next waiters. */
 const CONFLICTS_IN_TURN_MAX = 4;
 
-/** The state that a client's transactions share. */
 export interface StmContext {
   readonly client: RecipeClient;
   /** All namespaces of a client share the turns. */
   readonly turns: KeyTurns;
-  /** The namespace prefix as Latin-1, which distinguishes its keys from those of other namespaces. */
+  /** The namespace prefix as Latin-1. It keeps equal keys of different namespaces apart in `turns`. */
   readonly prefix: string;
   /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
@@ -118,7 +117,7 @@ class RetryLoop {
     return this.#endMs - performance.now();
   }
 
-  /** The time available for waiting. It reserves one run's duration, so that a last run can finish by the deadline. */
+  /** The time available for waiting, which leaves enough for one more run before the deadline. */
   get #spareMs(): number {
     return this.#leftMs - this.#runMs;
   }
@@ -144,17 +143,17 @@ class RetryLoop {
   async #commit(attempt: Attempt): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     const turn = this.#turn;
-    // An invited run must not cause conflicts for the transactions that hold the turn.
+    // A run that started ahead of its turn must not commit an update that would make the turn's holder conflict.
     const isEarly = turn !== null && turn.blockedIn > 0;
     if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
-    // Apart from that, only a first run yields to an urgent turn, and only if it has time to wait.
+    // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
     const mayYield = this.#conflicts === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
     if (mayYield && turns.isClaimed(attempt.keys(prefix))) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
 
-  /** @throws {RaftKvError} TIMEOUT if there is no time for another run. No earlier run has written anything. */
+  /** Backs off and waits for the turn. @throws {RaftKvError} TIMEOUT if there is no time for another run. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
     // An invited run conflicted only with this client's own transactions, so it resumes waiting without a backoff.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
@@ -191,7 +190,7 @@ class RetryLoop {
     const before = new Set(turns.inFrontOf(turn));
     await this.#wait(this.#spareMs / 2, turn);
     if (turn.blockedIn === 0 || turn.isInvited) return true;
-    // The queues have not moved for half of the time, and their holders may have far longer timeouts. Stop waiting.
+    // No queue has moved in half of the time, and the holders may have far longer timeouts. Run without a turn.
     if (turns.inFrontOf(turn).every((other) => before.has(other))) {
       this.#leave();
       return true;

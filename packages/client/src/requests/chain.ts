@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { PendingRequest } from "./pending-request.js";
 
 /**
- * Orders one appender's batches. Each batch names its predecessor, and the cluster applies it only after that one. Once
+ * Orders one appender's batches. Each batch names its predecessor, and the cluster applies the predecessor first. Once
  * a batch has failed, no later batch is applied (F3).
  */
 export class Chain {
@@ -22,7 +22,7 @@ export class Chain {
     this.#open += 1;
   }
 
-  /** Returns the error that prevents sending the next batch: an earlier batch's, its `own`, or null. */
+  /** Returns the error of an earlier batch that was rejected before sending, or else `own`, this batch's error. */
   faultOf(own: RaftKvError | null): RaftKvError | null {
     if (this.#fault !== null) return brokenError(this.#fault);
     this.#fault = own;
@@ -30,9 +30,9 @@ export class Chain {
   }
 
   /**
-   * Records that a batch has settled. A failed batch stays unanswered in its session until all others have settled.
-   * Otherwise the cluster would consider its in-flight successors to be in order, and apply them.
-   * @returns the batches that the session may now count as answered.
+   * Records that a batch has settled, and returns the batches that the session may now mark as answered. A failed batch
+   * is held back until all other batches have settled. If it were marked earlier, the cluster would treat it as done
+   * and apply its successors that are still in flight.
    */
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[] {
     this.#open -= 1;
@@ -50,7 +50,6 @@ export class Chain {
   }
 }
 
-/** Returns the error for a batch that was not applied because an earlier batch failed with `cause`. */
 export function brokenError(cause: RaftKvError): RaftKvError {
   return new RaftKvError("CLOSED", `an earlier batch of the appender failed: ${cause.message}`, { cause });
 }

@@ -47,10 +47,7 @@ export class Dispatcher implements SessionTransport {
     );
   }
 
-  /**
-   * Resolves with the call's result. Rejects with a RaftKvError or the signal's reason.
-   * @param chain the appender's chain, if the call is one of its batches.
-   */
+  /** Resolves with the call's result, or rejects with a RaftKvError or the signal's reason. */
   submit(
     call: Call,
     timeoutMs: number,
@@ -150,16 +147,16 @@ export class Dispatcher implements SessionTransport {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
-      // The retry may reach the same node, so a read gets a new id. Otherwise a watch could take a late reply to the
-      // old copy for its starting point, and miss events (F6).
+      // A read gets a new id, because the retry may reach the same node. With the old id, a watch could mistake a late
+      // reply to the first copy for its starting point, and miss events (F6).
       if (!request.call.isWrite) request.id = 0;
       this.#resend(request);
     }
   }
 
   /**
-   * Fails all requests because no node of the cluster is left. Writes that may have been applied get OUTCOME_UNKNOWN
-   * (C1). Later requests wait for the next connection attempt, since the cluster may have returned by then.
+   * Fails all pending requests because no node of the cluster is left. Writes that may have been applied fail with
+   * OUTCOME_UNKNOWN (C1). Later requests wait for the next connection attempt, in case the cluster comes back.
    */
   gone(error: RaftKvError): void {
     this.#queue.clear();
@@ -234,7 +231,7 @@ export class Dispatcher implements SessionTransport {
         this.#awaitPredecessor(request);
         break;
       case "later":
-        // The write may have been applied, which matters if its deadline passes before the retry is answered (C1).
+        // Remember that the write may have been applied, so that a later timeout is reported as OUTCOME_UNKNOWN (C1).
         request.hasLostReply ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
         if (isWrite && chain === null && !request.hasLostReply && leaveSession(request))
           this.#queue.schedule();
@@ -243,7 +240,9 @@ export class Dispatcher implements SessionTransport {
     }
   }
 
-  /** Sessions do not record authentication failures, so a resent write keeps its id and its order (F3). */
+  /**
+   * A write is resent with the same id and order, because its session did not record the UNAUTHENTICATED error (F3).
+   */
   #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
     if (request.ended) return;
     const delayMs = afterLoginMs(request.refusals);
@@ -257,7 +256,7 @@ export class Dispatcher implements SessionTransport {
   #awaitPredecessor(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
-      // If the predecessor's outcome is unknown, it may still be applied, and so may an earlier copy of this batch.
+      // A predecessor with an unknown outcome may still be applied, and an earlier copy of this batch may then follow.
       const isUnknown = request.hasLostReply && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);

@@ -1,7 +1,7 @@
 import type { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 
-/** Failures shorter than this, such as during a leader election, cause no warning. */
+/** Outages shorter than this, such as a leader election, cause no warning. */
 export const QUIET_MS = 5_000;
 const WARN_EVERY_MS = 60_000;
 
@@ -17,7 +17,6 @@ export class OutageWarning {
   /** The time at which the current run of failures started, or null while the loop makes progress. */
   #sinceMs: number | null = null;
 
-  /** @param owner the client or one of its parts. */
   constructor(owner: object, loop: Loop) {
     this.#owner = owner;
     this.#loop = loop;

@@ -18,7 +18,9 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
   return new RaftKvError("OUTCOME_UNKNOWN", message, { cause });
 }
 
-/** Returns the error for a request that the node is too old for. A copy sent elsewhere may still be applied (C1). */
+/**
+ * Returns the error for a node that is too old for the request. An earlier copy may have been applied elsewhere (C1).
+ */
 export function notUpgraded({ hasLostReply }: PendingRequest, address: string): RaftKvError {
   const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
@@ -29,7 +31,7 @@ export function closedError(): RaftKvError {
   return new RaftKvError("CLOSED", "the client is closed");
 }
 
-/** Returns the error for a timed-out request. @param opening the session request it was waiting for, if any. */
+/** Returns the error for a timed-out request. `opening` is set if the request was waiting for a session to open. */
 export function expired(
   request: PendingRequest,
   opening: PendingRequest | null,
@@ -54,7 +56,7 @@ export function expired(
   return finder.otherClusters.gone ?? unavailable(finder, timeoutMs);
 }
 
-/** These codes show that the right node was reached but had no capacity, which is more specific than UNAVAILABLE. */
+/** These codes are reported instead of UNAVAILABLE, because the right node was reached but had no capacity. */
 function isOutOfCapacity(code: ErrorCode): boolean {
   return code === "OVERLOADED" || code === "NO_SPACE";
 }

@@ -7,12 +7,13 @@ import type { Session } from "./session.js";
 import { Timed } from "./timeouts.js";
 
 /**
- * A node that runs out of time replies OVERLOADED, which proves that nothing was applied. That reply must arrive before
- * the caller's deadline, or the outcome is unknown (C1). So the node gets 10% less time, at most this much less.
+ * A node's deadline is 10% shorter than the caller's, but by no more than this margin. A node that runs out of time
+ * replies OVERLOADED, which proves that nothing was applied. If that reply came too late, the outcome would be unknown
+ * (C1).
  */
 const REPLY_MARGIN_MS = 100;
 
-/** An unsettled request. Only the dispatcher settles it. Until then it is linked into the list of deadlines. */
+/** An unsettled request, which is also a node in the list of deadlines. Only the dispatcher settles it. */
 export class PendingRequest extends Timed {
   /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;
@@ -41,7 +42,6 @@ export class PendingRequest extends Timed {
   refusal: { readonly reply: ErrorReply; readonly address: string } | null = null;
   refusals = 0;
   ended = false;
-  /** Removes the listener from the caller's signal, if there is one. */
   forgetSignal: (() => void) | null = null;
 
   constructor(
@@ -67,7 +67,7 @@ export class PendingRequest extends Timed {
     return !this.call.isWrite || this.call.isIdempotent || this.session !== null;
   }
 
-  /** Returns whether the request has settled or is overdue, for example after a stall, and must not be sent (C1). */
+  /** Returns whether the request must not be sent, because it has settled or its deadline has passed (C1). */
   isOver(now: number): boolean {
     return this.ended || this.dueAt <= now;
   }
@@ -83,7 +83,6 @@ export function isRefusal(reply: Reply): reply is ErrorReply {
   return reply.op === REPLY_ERROR;
 }
 
-/** Converts an error reply into the error that the caller sees. */
 export function refusalError(reply: Omit<ErrorReply, "requestId" | "op">, address: string): RaftKvError {
   const { code, message, ...facts } = reply;
   return new RaftKvError(code, `${message} (said by ${address})`, facts);

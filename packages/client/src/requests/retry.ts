@@ -8,13 +8,12 @@ const RETRY_MS = { first: 10, last: 500 };
 /** Caps the delay that a node may request, because that value is untrusted and ends up in a timer (C6, J). */
 const WAIT_MS_MAX = 10_000;
 
-/** How often a serializable read is rerouted immediately before it backs off. */
+/** The number of times that a serializable read is rerouted at once before it starts to back off. */
 const REROUTES_MAX = 8;
 
 /** Delays are rounded up to a multiple of this, so that `Timeouts` needs few lists. */
 const DELAY_STEP_MS = 8;
 
-/** The facts about a request that determine whether it is retried. */
 export type RetryState = Readonly<Pick<PendingRequest, "hasLostReply" | "refusals">> & {
   readonly isWrite: boolean;
   /** Whether the request is in a session, where a duplicate has no effect (F3). */
@@ -38,22 +37,22 @@ export type RetryDecision =
   | { readonly kind: "later"; readonly delayMs: number };
 
 /**
- * Decides how to proceed after an error reply (C1). An error guarantees that this copy had no effect, so even a write
- * is safe to resend. The exception is OUTCOME_UNKNOWN, after which only reads and session writes are retried.
+ * Decides how to proceed after an error reply (C1). An error guarantees that the rejected copy of the request had no
+ * effect, so even a write is safe to resend. After OUTCOME_UNKNOWN, only reads and session writes are retried.
  */
 export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecision {
   const { isWrite, inSession } = state;
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
-      // Rerouting is immediate, so without the limit it would spin if no node has data.
+      // A serializable read is rerouted without delay, so it needs a limit to avoid spinning when no node has data.
       return state.mayBeStale === true && state.refusals >= REROUTES_MAX
         ? later(reply, state)
         : { kind: "reroute" };
     case "OUTCOME_UNKNOWN":
       // A revision in the reply means that the write was applied, but its result was too large to be stored.
       if (isWrite && (!inSession || reply.revision !== null)) return { kind: "give up" };
-      // The error concerns only this request, whose deadline passed on the node. The node is still usable.
+      // The request's deadline passed on the node. The node itself is still usable, so there is no need to reroute.
       return later(reply, state);
     case "OUT_OF_ORDER":
     case "PREDECESSOR_FAILED":
@@ -67,14 +66,14 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
     case "PERMISSION_DENIED":
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
-      // A node makes these checks before it looks for a duplicate, and another node may have accepted an earlier copy.
+      // A node makes these checks before it looks for duplicates, so an earlier copy may have been applied regardless.
       return { kind: state.hasLostReply ? "unknown" : "give up" };
     default:
       return reply.retryable ? later(reply, state) : { kind: "give up" };
   }
 }
 
-/** Returns the delay before a request is resent after a login. A lagging node may reject it several times. */
+/** Returns the delay before a resend after a login. The delay grows, because a lagging node may keep rejecting. */
 export function afterLoginMs(refusals: number): number {
   return refusals <= 1 ? 0 : Math.ceil(backoffMs(refusals - 2, RETRY_MS) / DELAY_STEP_MS) * DELAY_STEP_MS;
 }

@@ -1,8 +1,8 @@
 import type { PendingRequest } from "./pending-request.js";
 
 /**
- * Orders requests when the socket is congested: reads and keep-alives, then small writes, then bulk data (C5). Requests
- * of equal priority keep their order, and so do an appender's batches, whatever their size (F3).
+ * Orders requests when the socket is congested: reads and keep-alives first, then small writes, then bulk data (C5).
+ * Requests of equal priority keep their order. An appender's batches all count as bulk, so they stay in order (F3).
  */
 export class SendPriority {
   #wasCongested = false;
@@ -24,7 +24,7 @@ export class SendPriority {
   #rankOf(request: PendingRequest): number {
     if (!request.call.isWrite) return 0;
     if (isSmall(request)) return this.#bulkGoesFirst ? 4 : 1;
-    // A request with an id is a retry, and must precede the batches of its appender that were never sent.
+    // A request with an id is a retry. A retried batch must go before its appender's unsent batches.
     return request.id === 0 ? 3 : 2;
   }
 }

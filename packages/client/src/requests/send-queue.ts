@@ -9,8 +9,8 @@ import type { Session, SessionKeeper } from "./session.js";
 import { SendPriority } from "./send-priority.js";
 
 /**
- * Holds requests until a socket can take them, and sends those of one event-loop turn together. It assigns each request
- * a connection and an id, and adds writes to the session (F3). The dispatcher handles the replies.
+ * Holds requests until a socket can take them, and sends the requests of one event-loop turn together. The queue
+ * assigns each request a connection and an id, and adds writes to the session (F3). The dispatcher handles replies.
  */
 export class SendQueue {
   readonly #finder: LeaderFinder;
@@ -52,11 +52,10 @@ export class SendQueue {
     return this.#waiting.filter((request) => this.wantsSession(request));
   }
 
-  /** Schedules a flush for the end of this event-loop turn. */
   schedule(): void {
     if (this.#flushScheduled || this.#waiting.length === 0) return;
     this.#flushScheduled = true;
-    // One frame of replies wakes many callers. Flushing last lets their next requests share a frame again.
+    // One frame of replies wakes many callers. Deferring the flush lets all their next requests share one frame.
     setImmediate(() => this.#flush());
   }
 
@@ -78,7 +77,6 @@ export class SendQueue {
     this.#priority.sort(waiting);
     const now = performance.now();
     let last: PendingRequest | null = null;
-    // The connection is looked up once for each route, not for each request.
     const connections: Record<Exclude<Route, "range">, Connection | null> = {
       write: this.#writable("write"),
       linearizable: this.#writable("linearizable"),
@@ -139,7 +137,7 @@ export class SendQueue {
     return true;
   }
 
-  /** Returns whether a batch can follow its predecessor in this session. If not, the batch waits or fails with it. */
+  /** Returns whether a batch can be sent in this session now. If not, it waits for its predecessor or fails. */
   #isInOrder(request: PendingRequest, session: Session): boolean {
     const { chain, after } = request;
     if (chain !== null && chain.failure !== null) {
@@ -154,7 +152,6 @@ export class SendQueue {
     return true;
   }
 
-  /** Returns a writable connection for the route, or null. */
   #writable(route: Route): Connection | null {
     const connection = this.#finder.connectionFor(route);
     if (connection === null || connection.isWritable) return connection;

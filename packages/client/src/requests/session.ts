@@ -42,7 +42,7 @@ export class Session {
     return now - this.heardAt > this.ttlMs;
   }
 
-  /** Records activity as of the request's start, because the cluster may have handled it long before it replied. */
+  /** Records activity at the time the request started, because the reply may arrive long after the cluster saw it. */
   heard({ dueAt, timeoutMs }: PendingRequest): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
   }
@@ -70,7 +70,7 @@ export class Session {
 }
 
 /**
- * Removes a write that had no effect from its session, so that it is retried as a new write and blocks no others.
+ * Takes a write that had no effect out of its session, so that it is retried as a new write and blocks no other write.
  * Returns true if the session was full.
  */
 export function leaveSession(request: PendingRequest): boolean {
@@ -83,7 +83,6 @@ export function leaveSession(request: PendingRequest): boolean {
   return wasFull;
 }
 
-/** The part of the dispatcher that `SessionKeeper` needs. */
 export interface SessionTransport {
   /** Sends a call that is safe to repeat. */
   start(
@@ -112,9 +111,8 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the session for new writes, or null if there is none or it may have expired. A client that was stalled or
-   * cut off for that long may also have a dead connection, and a write sent on it could not be retried in another
-   * session (C1).
+   * Returns the session for new writes, or null if there is none or it may have expired. If a write in an expired
+   * session lost its reply, as is likely after a long stall, it could not be retried in a new session (C1).
    */
   currentAt(now: number): Session | null {
     return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;
@@ -153,7 +151,6 @@ export class SessionKeeper {
     this.#stopTimer();
   }
 
-  /** Returns the session that was open, if any. */
   close(): Session | null {
     const session = this.#current;
     this.#current = null;
@@ -166,7 +163,7 @@ export class SessionKeeper {
     this.#timer = setInterval(() => this.#keepAlive(), Math.max(1, Math.floor(ttlMs / 4)));
   }
 
-  /** Runs four times per TTL. A recent write makes it skip a round, but its own previous keep-alive never does. */
+  /** Runs four times per TTL, and sends a keep-alive unless there was activity within the last eighth of the TTL. */
   #keepAlive(): void {
     const session = this.#current;
     if (session === null || performance.now() - session.heardAt < session.ttlMs / 8) return;

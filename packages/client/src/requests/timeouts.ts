@@ -43,7 +43,6 @@ export class Timeouts<T extends Timed> {
     if (item.dueAt < this.#armedFor) this.#arm(item.dueAt);
   }
 
-  /** Does nothing if the item is not in a list. */
   remove(item: T): void {
     const { previous, next } = item;
     if (previous === null || next === null) return;
@@ -72,7 +71,7 @@ export class Timeouts<T extends Timed> {
     this.#armedFor = dueAt;
     const delayMs = Math.max(1, Math.ceil(dueAt - performance.now()));
     this.#timer = setTimeout(() => {
-      // After a process stall, the reply may be waiting unread. The event loop reads it before the immediate runs.
+      // After a process stall, a reply may be waiting unread. `setImmediate` lets the event loop read it first.
       const now = performance.now();
       this.#immediate = setImmediate(() => this.#fire(now));
     }, delayMs);

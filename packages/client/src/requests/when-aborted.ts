@@ -7,8 +7,8 @@ interface Waiting {
 const bySignal = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls `listener` when the signal aborts. All callers share one event listener per signal, because Node.js warns at
- * the eleventh listener and scans the whole list on each addition, which takes seconds for 10,000.
+ * Calls `listener` when the signal aborts. All callers share one event listener per signal. Node.js would warn about
+ * more than ten listeners, and adding 10,000 takes seconds because each addition scans the whole list.
  * @returns a function that unsubscribes. It must always be called, even after the abort.
  */
 export function whenAborted(signal: AbortSignal, listener: () => void): () => void {

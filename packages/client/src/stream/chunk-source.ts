@@ -12,7 +12,9 @@ import type { ReadPlan } from "./read-plan.js";
 import type { StreamContext } from "./stream-context.js";
 
 const BACKOFF_MS = { first: 10, last: 500 };
-/** Page sizes follow the chunk sizes of the previous page. Only one page is read ahead, which bounds memory use. */
+/**
+ * Each page asks for about `bytes`, estimated from the previous page. Reading only one page ahead bounds memory use.
+ */
 const PAGE = { bytes: 1024 * 1024, firstChunks: 16, chunksMax: 4096 };
 
 /** A stream's state at one revision. `chunk` is the first sequence number of the chunk that a seek found. */
@@ -42,7 +44,7 @@ export class ChunkSource {
     this.#id = plan.id;
   }
 
-  /** Like `fetchView`, but allows the stream to be missing if this read has never seen it. */
+  /** Like `fetchView`, but a missing stream is not an error unless this read has seen the stream before. */
   async peek(seek: StreamSeek | null): Promise<StreamInfoReply> {
     for (;;) {
       const reply = (await this.#submit(
@@ -69,8 +71,9 @@ export class ChunkSource {
   }
 
   /**
-   * Yields the view's chunks that start in [from, to), in the plan's order. No revision is pinned, so the read may take
-   * any time. It stops early at data that is not part of the view, and may miss chunks trimmed since.
+   * Yields the view's chunks that start in [from, to), in the plan's order. No revision is pinned, so the read has no
+   * time limit. In exchange, it stops at the first page that does not match the view, and it misses chunks that are
+   * trimmed meanwhile.
    */
   async *pages(view: View, from: number, to: number): AsyncGenerator<readonly KeyValue[], void, undefined> {
     if (from >= to) return;
@@ -125,7 +128,7 @@ export class ChunkSource {
     const page = this.#submit(
       new RangeCall({ ...EVERYTHING, range, limit, order, linearizable, revision: 0 }, false),
     );
-    // A prefetched page is never awaited if the read ends early.
+    // Avoid an unhandled rejection, because a prefetched page is never awaited if the read ends early.
     page.catch(() => {});
     return page as Promise<FoundPage>;
   }

@@ -32,10 +32,7 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
     this.#feed.take(this);
   }
 
-  /**
-   * Waits for events. Resolves with an empty array after `idleMs`, unless `idleMs` is null.
-   * @throws {RaftKvError} COMPACTED, CLOSED. On abort, the signal's reason.
-   */
+  /** Waits for events, or resolves with an empty array after `idleMs`. Throws COMPACTED, CLOSED or the abort reason. */
   async next(idleMs: number | null): Promise<readonly Transaction[]> {
     if (this.#taken === null && this.#ending === null) await this.#arrival(idleMs);
     const first = this.#taken;

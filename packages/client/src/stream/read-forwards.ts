@@ -17,9 +17,9 @@ const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
 
 /**
- * Reads by sequence number up to the tail. To follow, it then watches from the revision at which it saw that tail. If
- * an unexpected chunk arrives, it rereads the stream's state and resumes by sequence number, so no record is skipped or
- * repeated (C11).
+ * Reads a stream by sequence number up to its tail. With `follow`, the reader then watches from the revision at which
+ * it saw the tail. If an unexpected chunk arrives, the reader fetches the stream's state again and resumes by sequence
+ * number, so no record is skipped or repeated (C11).
  */
 export class ForwardReader {
   readonly #source: ChunkSource;
@@ -72,7 +72,7 @@ export class ForwardReader {
     if (by === "seq") source.checkNotTrimmed(at, first, this.#endSeq);
     this.#wanted = Math.max(first, by === "timestampMs" ? view.chunk : at);
     this.#nextChunk = view.chunk;
-    // The start is fixed now. Otherwise it would move with the tail during an outage.
+    // Turn `{ last: n }` into a fixed position, so that a retry after an outage does not start from a newer tail.
     if (by === "last") this.#from = { by: at > first ? "seq" : "first", at };
     return view;
   }
@@ -106,9 +106,9 @@ export class ForwardReader {
   async *#follow({ revision, stream }: View): Pages {
     const watch = new ChunkWatch(this.#source, revision + 1);
     this.#source.outageWarning.passed();
-    // From now on the reader must get every record, even if it has not received any yet.
+    // Pin the position, so that a retry cannot skip records even if none has been delivered yet.
     this.#from = { by: "seq", at: this.#wanted };
-    // Deleting a stream deletes its chunks, which the watch sees. An empty stream has none, so it must be polled.
+    // The watch detects a deleted stream by its deleted chunks. An empty stream has no chunks, so it is polled.
     let mayBeGone = stream.first === stream.next;
     try {
       while (!this.#isAtEnd) {
@@ -125,20 +125,20 @@ export class ForwardReader {
     }
   }
 
-  /** Adds the events' chunks to a page. Returns "deletion" if the last chunk was deleted, or "gap" to resynchronize. */
+  /** Adds the events' chunks to a page. Returns "deletion" if the newest chunk was deleted, and "gap" on a mismatch. */
   #addEvents(page: StreamRecord[], transactions: readonly Transaction[]): "deletion" | "gap" | null {
     let isDeleted = false;
     for (const events of transactions) {
       for (const event of events) {
         if (event.kv === null) isDeleted ||= seqOf(event) >= this.#lastChunk;
-        // After such a deletion, a chunk may belong to a new stream even if it has the expected number.
+        // Once the newest chunk is deleted, the next chunk may belong to a new stream even if its number is as
+        // expected.
         else if (isDeleted || !this.#add(page, shared(event.kv))) return "gap";
       }
     }
     return isDeleted ? "deletion" : null;
   }
 
-  /** @throws {RaftKvError} STREAM_NOT_FOUND. */
   async #isEmpty(): Promise<boolean> {
     const { stream } = await this.#source.fetchView(null);
     return stream.first === stream.next;

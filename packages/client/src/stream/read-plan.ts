@@ -68,7 +68,6 @@ export const FOLLOW_NAMES = {
 const READ_NAMES: NamesOf<StreamReadOptions> = { ...FOLLOW_NAMES, limit: true, maxBytes: true, order: true };
 const READ_OPTIONS = new OptionNames<StreamReadOptions>(READ_NAMES);
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadPlan {
   READ_OPTIONS.check("read", options);
   const { order = "ascending" } = options;
@@ -88,7 +87,7 @@ export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadP
     isBackwards,
     follow,
     skipTrimmed: toSwitch("skipTrimmed", options.skipTrimmed, false),
-    // A watch needs a leader anyway, and a lagging node could make a new stream look deleted.
+    // Following is always linearizable: a lagging node could make a new stream look deleted, and watches need a leader.
     linearizable: isLinearizable(options.consistency) || follow,
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, timeoutMs),
     signal: toSignal(options.signal),
@@ -107,7 +106,6 @@ function toStart(from: StreamStart | undefined): Start | null {
 }
 
 function toPlace(name: string, given: object, allowed: readonly Start["by"][]): Start {
-  // JavaScript callers can pass anything here.
   const fields = Object.entries(Object(given) as Record<string, number | undefined>);
   const [[field, value] = ["", 0], ...others] = fields.filter(([, one]) => one !== undefined);
   const by = allowed.find((one) => one === field);

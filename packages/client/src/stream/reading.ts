@@ -10,11 +10,10 @@ import type { StreamRecord } from "./records.js";
 import type { StreamContext } from "./stream-context.js";
 
 /**
- * The records of one stream, in order and without gaps or duplicates (C11). Iterate it once, either directly or with
- * `batches()`. Leaving the loop closes it. With `follow`, the loop ends without an error when the client closes.
+ * The records of one stream, in order and without gaps or duplicates (C11). Iterate them once, either directly or with
+ * `batches()`. Leaving the loop stops the read. With `follow`, closing the client ends the loop without an error.
  *
- * The loop throws STREAM_NOT_FOUND if the stream is missing or deleted, and STREAM_TRIMMED if unread records are
- * trimmed.
+ * The loop throws STREAM_NOT_FOUND if the stream is missing or deleted, and STREAM_TRIMMED if trimming overtakes it.
  */
 export class StreamReading implements AsyncIterable<StreamRecord> {
   readonly #source: ChunkSource;
@@ -55,7 +54,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
     const source = this.#source;
     const { context, plan, signal: ending } = source;
     plan.signal?.throwIfAborted();
-    // Ending quietly here would make a program that restarts its loop spin forever.
+    // Throw if the client is already closed. Ending quietly would make a program that restarts its loop spin forever.
     if (context.closed.aborted) throw closedError();
     const listening = [whenAborted(context.closed, () => this.#ending.abort(closedError()))];
     if (plan.signal !== null)

@@ -29,7 +29,6 @@ export async function* listStreams(
   selection: { readonly prefix: Bytes },
   options: StreamListOptions,
 ): AsyncGenerator<StreamInfo, void, undefined> {
-  // JavaScript callers can pass anything here.
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
     throw new RaftKvError(

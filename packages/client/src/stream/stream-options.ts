@@ -98,7 +98,6 @@ export function toSwitch(name: string, value: boolean | undefined, otherwise: bo
   throw invalid(`${name} is ${JSON.stringify(value)}: true or false is wanted`);
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toCreation(options: StreamCreateOptions): StreamChange {
   CREATE_OPTIONS.check("create", options);
   const { ifExists = "update", keepBytes, requireFence } = options;

@@ -92,7 +92,7 @@ export class Stream<K extends Bytes = Bytes> {
   /**
    * Calls `handler` for each record, inside an `stm` transaction that also advances the position stored in the key
    * `position`. The handler's writes through that transaction take effect exactly once per record, however many
-   * consumers run or crash (C12). If several consumers share a position, one works and the others stand by.
+   * consumers run or crash (C12). If several consumers share a position, one is active and the others stand by.
    *
    * If the handler throws, `consume` rejects with that error and sets its `recordSeq` to the record's sequence number.
    * @throws {RaftKvError} the errors of `read`; NOT_A_NUMBER if the key holds no position; with `follow: false`,

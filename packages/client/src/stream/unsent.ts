@@ -37,7 +37,6 @@ export class Unsent<Ticket> {
     return this.#head === null;
   }
 
-  /** Returns whether the queue holds enough for a full batch. */
   fills(max: BatchSize): boolean {
     return this.#records >= max.records || this.#bytes >= max.bytes;
   }
@@ -81,7 +80,6 @@ export class Unsent<Ticket> {
     return first === undefined ? null : { parts: [first, ...others], members };
   }
 
-  /** Empties the queue and returns the tickets in order. */
   drain(): Ticket[] {
     const tickets: Ticket[] = [];
     for (let link = this.#head; link !== null; link = link.next) tickets.push(link.ticket);

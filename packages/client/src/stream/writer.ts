@@ -110,8 +110,8 @@ export class StreamWriter {
   }
 
   /**
-   * Appends records, which are copied immediately. Without a callback, it resolves when they are durable. With one, it
-   * resolves when the writer has room for more, and the callback gets the outcome. Outcomes arrive in call order.
+   * Appends records, which are copied immediately. Without a callback, the promise resolves when they are durable. With
+   * a callback, it resolves when the writer has room for more, and the callback gets the outcome in call order.
    * @throws {RaftKvError} INVALID_ARGUMENT or TOO_LARGE, which reject only these records; CLOSED if the writer is
    * closed or has failed (see `cause`). Without a callback, also the errors of `stream.append`.
    */
@@ -129,7 +129,7 @@ export class StreamWriter {
     } catch (error) {
       return Promise.reject(error);
     }
-    // A full batch remains unsent only while the pipeline is full.
+    // If a whole batch is still unsent, the pipeline is full and the caller has to wait.
     if (!this.#unsent.fills(this.#batchMax)) return ACCEPTED;
     return new Promise<void>((resolve) => {
       ticket.accept = resolve;

@@ -71,7 +71,6 @@ export class Channel {
     this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
   }
 
-  /** Resolves when all connections are closed (C4). */
   close(): Promise<void> {
     if (this.#closing === null) {
       let gone = (): void => {};

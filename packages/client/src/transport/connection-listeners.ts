@@ -1,4 +1,4 @@
-// The two listeners of a connection. Its methods never call them synchronously, except that `fail` calls `down`.
+// The two listeners of a connection. They are never called synchronously, except that `Connection.fail` calls `down`.
 import type {
   LeaderHint,
   MemberAddress,
@@ -25,12 +25,12 @@ export interface Requester {
 
 /** Receives news about which nodes are reachable and which one is the leader. */
 export interface TopologyListener {
-  /** Called once, before any news, when the handshake completes. */
+  /** Called once when the handshake completes, before `leaderChanged` and `membersChanged`. */
   opened(connection: Connection, welcome: Welcome): void;
   leaderChanged(connection: Connection, leader: LeaderHint | null): void;
   membersChanged(connection: Connection, members: readonly MemberAddress[]): void;
   /** Called when the last in-flight request is answered, so that a spare connection can be dropped. */
   idle(connection: Connection): void;
-  /** Called last and at most once, even if `opened` never was. It is not called after `close`. */
+  /** Called at most once when the connection fails, even if it never opened. It is not called after `close`. */
   down(connection: Connection, error: RaftKvError): void;
 }

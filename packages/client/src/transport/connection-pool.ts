@@ -20,9 +20,9 @@ export interface ConnectionPoolOwner extends TopologyListener {
 }
 
 /**
- * Maintains a connection to the leader and a standby connection to another node, which can report the next leader even
- * if the current one goes silent. If only one endpoint was given, it stays connected to that too. All other connections
- * are dropped. The pool tracks addresses and backoffs, and `LeaderFinder` tracks the leader.
+ * Maintains a connection to the leader and a standby connection to another node. The standby can report the next leader
+ * if the current leader goes silent. If only one endpoint was given, the pool also stays connected to that endpoint.
+ * All other connections are dropped. The pool tracks addresses and backoffs, and `LeaderFinder` tracks the leader.
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;
@@ -52,7 +52,6 @@ export class ConnectionPool {
     this.clusterId = settings.clusterId;
   }
 
-  /** All connections, including those that are still connecting. */
   get all(): Iterable<Connection> {
     return this.#connections.values();
   }
@@ -68,7 +67,6 @@ export class ConnectionPool {
     return this.#unanswered.size === 0;
   }
 
-  /** Returns whether the address is connected or connecting. */
   has(address: string): boolean {
     return this.#connections.has(address);
   }
@@ -81,10 +79,9 @@ export class ConnectionPool {
   }
 
   /**
-   * Dials the missing connections. Attempts overlap, each with a head start over the next, so a silent endpoint costs
-   * only the head start instead of a full timeout, and one that refuses costs nothing.
-   * @param hint the last known leader.
-   * @param leader the open connection to that leader.
+   * Dials the missing connections. The next attempt starts after `headStartMs`, or as soon as the previous one fails,
+   * so a silent endpoint does not cost a full timeout. `leader` is the open connection to `hint`, the last known
+   * leader.
    */
   seek(hint: LeaderHint | null, leader: Connection | null): void {
     if (this.#closed) return;
@@ -111,7 +108,6 @@ export class ConnectionPool {
     for (const connection of this.#connections.values()) this.#unanswered.add(connection);
   }
 
-  /** Records that a node of the cluster accepted the client. */
   opened(connection: Connection): void {
     this.#unanswered.delete(connection);
     this.endpoints.welcomed(connection.address);
@@ -133,7 +129,6 @@ export class ConnectionPool {
     this.#nextDialAt = 0;
   }
 
-  /** Resolves when all sockets are closed. */
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
@@ -143,7 +138,7 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
-  /** Returns the address of the unconnected leader `missing` if it may be dialed, and otherwise the best other one. */
+  /** Prefers the leader, `missing`, if it may be dialed. Otherwise returns the address with the fewest failures. */
   #nextToDial(missing: LeaderHint | null, now: number): string | null {
     if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
@@ -179,7 +174,7 @@ export class ConnectionPool {
     if (address !== undefined) this.#dial(address);
   }
 
-  /** Returns a test for addresses that are already connected or that lead to the leader too. */
+  /** Returns a predicate that excludes connected addresses and other addresses of the leader. */
   #isNoStandby(leader: Connection): (address: string) => boolean {
     return (address) =>
       this.#isTaken(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
@@ -229,7 +224,7 @@ export class ConnectionPool {
     );
   }
 
-  /** Pauses end only here, so that waiting requests are always woken when one does. */
+  /** `askAgainAt` is cleared by the timer rather than on use, so that waiting requests are woken when a pause ends. */
   #endPauses(): void {
     const now = performance.now();
     for (const connection of this.#connections.values()) {

@@ -41,13 +41,12 @@ export class Connection {
   welcome: Welcome | null = null;
   /** The `performance.now()` time until which no request that needs a leader is sent here, or 0. */
   askAgainAt = 0;
-  /** Whether a new leader was reported elsewhere but not by this node, which may therefore never answer. */
+  /** Whether this node has missed a leader change that another node reported. Such a node may never answer. */
   isSuperseded = false;
   /** Whether the node knows of no leader. */
   isLeaderless = false;
   /** The number of consecutive rejections that caused a pause. A successful reply resets it. */
   refusals = 0;
-  /** The number of replies received. */
   answers = 0;
   /** Whether the node has stopped replying. Range reads are not offloaded to it until it replies again. */
   isSlow = false;
@@ -62,7 +61,7 @@ export class Connection {
   #congested = false;
   /** The requests of the frame that is being built. */
   #frame: WireRequest[] = [];
-  /** The session of that frame: undefined while it holds only reads, which fit any session, and null for no session. */
+  /** The session of the pending frame, or null for none. It is undefined while the frame holds only reads. */
   #frameSession: Session | null | undefined;
   #frameWeight = 0;
   #frameBytes = 0;
@@ -91,8 +90,8 @@ export class Connection {
       perMessageDeflate: false,
       autoPong: false,
       maxPayload: settings.maxFrameBytes,
-      // Masking stops browser scripts from choosing the bytes that a proxy sees (RFC 6455, §10.3), which does not apply
-      // to a Node.js process. With a zero mask, `ws` skips masking and the node skips unmasking.
+      // A zero mask lets `ws` skip masking and the node skip unmasking. This is safe, because masking only protects
+      // proxies from bytes chosen by browser scripts (RFC 6455, §10.3).
       generateMask: zeroMask,
     });
     this.#handshakeTimer = setTimeout(() => {
@@ -158,8 +157,8 @@ export class Connection {
   }
 
   /**
-   * Queues a request, which counts as sent from now on. It goes out by the next `flush`, in as few frames as the node's
-   * limits and the sessions allow. Do not call this while the connection is `congested`.
+   * Queues a request, which counts as sent from now on. It goes out no later than the next `flush`, in a frame shared
+   * with other requests where possible. Do not call this while the connection is `congested`.
    */
   send(request: PendingRequest, now: number): void {
     if (this.welcome === null || this.#ended) return;
@@ -184,7 +183,6 @@ export class Connection {
     if (this.#frameBytes >= this.#settings.maxBufferedBytes) this.flush();
   }
 
-  /** Sends the pending frame, if any. */
   flush(): void {
     const frame = this.#frame;
     if (frame.length === 0) return;
@@ -241,7 +239,7 @@ export class Connection {
     return new Promise((resolve) => {
       let grace = setTimeout(() => {
         socket.terminate();
-        // A socket that lost a tick to fake timers never emits "close".
+        // If a test's fake timers swallowed one of the socket's callbacks, "close" is never emitted.
         grace = setTimeout(resolve, CLOSE_GRACE_MS);
       }, CLOSE_GRACE_MS);
       socket.once("close", () => {

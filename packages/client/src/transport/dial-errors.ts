@@ -7,7 +7,6 @@ type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 /** The close code of a WebSocket that ended without a close frame (RFC 6455, §7.4.1). */
 const CLOSE_ABNORMAL = 1006;
 
-/** The node reported that it has too many clients. */
 export class NoRoomError extends RaftKvError {
   constructor() {
     super("UNAVAILABLE", "the node has reached its limit of clients (--max-connections)");
@@ -50,14 +49,13 @@ export function unfitRuntime(): RaftKvError {
   return new RaftKvError("UNSUPPORTED_VERSION", message);
 }
 
-/** Converts a socket error into a client error. @param isSecure whether the connection uses TLS. */
 export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const fault = tlsFaultOf(error);
   if (fault !== null) return tlsError(fault, error);
   const { code } = error as NodeJS.ErrnoException;
   if (code !== "ECONNRESET" && code !== "EPIPE" && !isHangUp(error))
     return new RaftKvError("UNAVAILABLE", reasonOf(error), { cause: error });
-  // Node.js blames TLS for any disconnect during the handshake, but a node that rejects TLS would give a reason.
+  // Node.js blames TLS for any disconnect during the handshake. A real TLS rejection would have carried a reason.
   if (isSecure)
     return new HangUpError(
       `the node hung up (${code}): it may have too many clients, or be going down`,
@@ -69,7 +67,6 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   return new HangUpError(`${reasonOf(error)}${hint}`, error);
 }
 
-/** Converts a WebSocket close code and reason into a client error. */
 export function closeErrorOf(code: number, reason: string): RaftKvError {
   if (code === CLOSE_TRY_LATER && reason.includes("too many clients")) return new NoRoomError();
   const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
@@ -82,7 +79,6 @@ export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAns
   return fault === null ? null : tlsError(fault);
 }
 
-/** Returns the error for a server that declined the WebSocket upgrade. */
 export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
   const { statusCode = 0 } = answer;
   // The node accepted the upgrade, but the runtime treated that as an ordinary response.

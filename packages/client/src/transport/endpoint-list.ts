@@ -30,7 +30,6 @@ export function splitAddress(text: string): AddressParts | null {
   return port < 1 ? null : { host: new URL(`http://${text}`).hostname.replaceAll(/^\[|\]$/g, ""), port };
 }
 
-/** Returns the canonical form of an address, or null if it is invalid. */
 export function normalAddress(text: string): string | null {
   const parts = splitAddress(text);
   if (parts === null) return null;

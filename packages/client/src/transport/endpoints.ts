@@ -15,7 +15,6 @@ const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
   "TLS_FAILED",
 ]);
 
-/** An address that the client can dial. */
 export interface Endpoint {
   readonly address: string;
   /** Whether the caller supplied the address. Otherwise it was discovered from a node. */
@@ -31,7 +30,7 @@ export interface Endpoint {
   refusal: RaftKvError | null;
   /** Whether the node last reported that it has too many clients. */
   isFull: boolean;
-  /** Whether an attempt has failed since the client last lost a connection to its cluster. Older failures are stale. */
+  /** Whether dialing this address has failed since the client last lost a working connection. */
   isMissed: boolean;
 }
 
@@ -47,10 +46,7 @@ export class Endpoints {
     return this.#byAddress.get(address) ?? this.#add(address, false);
   }
 
-  /**
-   * Adds the member addresses that a node reported. If the list comes from the leader (`isWhole`), discovered addresses
-   * that are not on it are removed. The caller's own addresses are always kept.
-   */
+  /** Adds the addresses that a node reported. The leader's list (`isWhole`) also removes stale discovered addresses. */
   learn(members: readonly MemberAddress[], isWhole: boolean): void {
     for (const { client, name } of members) this.get(client).nodeName ??= name;
     if (!isWhole) return;
@@ -60,7 +56,6 @@ export class Endpoints {
     }
   }
 
-  /** Records a failed or lost connection. */
   failed(address: string, error: RaftKvError): void {
     const endpoint = this.get(address);
     endpoint.retryAt = performance.now() + backoffMs(endpoint.failures, REDIAL_MS);
@@ -133,8 +128,8 @@ export class Endpoints {
   }
 
   /**
-   * Returns whether all the caller's endpoints belong to another cluster and all discovered addresses have failed. A
-   * caller's endpoint that is down or fails TLS may still be ours. For a discovered address any failure is enough,
+   * Returns whether all the caller's endpoints belong to another cluster and all discovered addresses have failed. An
+   * endpoint of the caller that is merely down may still belong to this cluster. A discovered address only has to fail,
    * because the members that `force-new-cluster` drops never return.
    */
   areAllForeign(): boolean {

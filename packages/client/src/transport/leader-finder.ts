@@ -25,12 +25,11 @@ const NODE_BACKOFF_MS = { first: 20, last: 400 };
 
 /**
  * Determines which nodes can serve a request. "write" needs the leader, "linearizable" needs a node that can reach the
- * leader, and "serializable" can use any node. "range" is a linearizable range read at the latest revision; those are
- * spread over two nodes.
+ * leader, and "serializable" can use any node. "range" is like "linearizable", but spreads the load over two nodes.
  */
 export type Route = "write" | "linearizable" | "range" | "serializable";
 
-/** Tracks the leader and picks a pooled connection for each route. If only one endpoint was given, gets go there. */
+/** Tracks the leader and picks a pooled connection for each route. With a single endpoint, reads go to that node. */
 export class LeaderFinder implements ConnectionPoolOwner {
   readonly otherClusters: OtherClusters;
   readonly #owner: LeaderFinderOwner;
@@ -52,29 +51,25 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return this.#limits;
   }
 
-  /** The last response or failure of every endpoint. */
   get reports(): readonly EndpointReport[] {
     return this.#pool.endpoints.reports();
   }
 
-  /** The error to report if all the caller's endpoints failed permanently, and null otherwise. */
   get refusalOfAll(): RaftKvError | null {
     return this.#pool.endpoints.refusalOfAll();
   }
 
-  /** Whether every endpoint from `askAll` has answered or failed. */
   get hasHeardAll(): boolean {
     return this.#pool.hasHeardAll;
   }
 
-  /** Dials all endpoints at once to learn which cluster each belongs to. */
   askAll(): void {
     this.#pool.dialAll();
   }
 
   /**
-   * Picks the node for a range read. One costs as much as a hundred puts, so a follower helps if several are running.
-   * @param ranges returns the number of range reads in flight on a connection.
+   * Picks the node for a range read. Such a read costs as much as a hundred puts, so concurrent ones are shared between
+   * the leader and a follower, the helper. `ranges` counts the range reads in flight on a connection.
    */
   lessBusy(leader: Connection | null, ranges: (one: Connection) => number): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
@@ -87,7 +82,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return helper;
   }
 
-  /** A helper that stops replying is frozen or far behind. Its reads then go to the leader until it replies again. */
+  /** Moves the helper's reads back to the leader if the helper stops replying, since it may be frozen or far behind. */
   #watchHelper(helper: Connection): void {
     if (this.#helperTimer !== null) return;
     const { answers: answered } = helper;
@@ -110,7 +105,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
         this.#leaderConnection() ?? this.#pool.firstOpen((one) => !one.isSuperseded && one.mayAsk);
       return (home !== null && home.mayAsk ? home : other) ?? this.#pool.firstOpen(() => true);
     }
-    // If the only endpoint cannot serve, for example just after it started, requests go to the leader.
+    // Prefer the single endpoint, but fall back to the leader if that node cannot serve, as just after its start.
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
@@ -120,15 +115,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
   }
 
-  /** Dials whichever connections are missing. */
   seek(): void {
     this.#pool.seek(this.#leader, this.#leaderConnection());
   }
 
-  /**
-   * Handles a rejection caused by the node's own state: adopts its leader hint and pauses requests to it. The caller
-   * requeues the request, which leads to a call of `seek`.
-   */
+  /** Handles a NOT_LEADER or UNAVAILABLE reply: adopts its leader hint and pauses requests to the node that sent it. */
   refused(connection: Connection, reply: ErrorReply): void {
     const now = performance.now();
     const isLeader = this.#leaderConnection() === connection;
@@ -174,7 +165,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   leaderChanged(connection: Connection, leader: LeaderHint | null): void {
     connection.isLeaderless = leader === null;
-    // The leader has stepped down. A follower that reports no leader proves nothing about the leader.
+    // Forget the leader only if it reports this itself. A follower that knows no leader may just be partitioned.
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
     this.#learn(leader, connection);
     this.#leaveLeaderless();
@@ -203,16 +194,15 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#owner.tryAgain();
   }
 
-  /** Resolves when all sockets are closed. */
   close(): Promise<void> {
     if (this.#helperTimer !== null) clearTimeout(this.#helperTimer);
     return this.#pool.close();
   }
 
   /**
-   * Reconnects to a node whose cluster has just formed, because only the handshake carries the cluster id. Without that
-   * id, the client would accept any later cluster at these addresses. It is skipped if it would make the outcome of a
-   * write unknown (C1).
+   * Reconnects to a node whose cluster has just formed, because only the handshake carries the cluster id. Without the
+   * id, the client would accept any later cluster at these addresses. A write that cannot be retried prevents the
+   * reconnect, since its outcome would become unknown (C1).
    */
   #reconnect(connection: Connection): void {
     if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
@@ -237,7 +227,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     for (const connection of this.#pool.all) {
       if (connection === leader || connection === source || !connection.isOpen) continue;
-      // The only endpoint keeps serving gets, unless it was the leader, in which case it may be frozen.
+      // A client with a single endpoint keeps reading from it, unless that node was the old leader and may be frozen.
       if (connection.address === this.#pool.home && connection !== before) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);

@@ -10,8 +10,8 @@ export interface SilentPeer {
 }
 
 /**
- * Detects a peer that vanished without closing the connection (power loss, network failure, SIGSTOP). It pings after
- * half of the timeout and gives up after all of it. It uses only times and byte counts, never frames.
+ * Detects a peer that vanished without closing the connection (power loss, network failure, SIGSTOP). The detector
+ * sends a ping after half of the timeout, and gives up after the full timeout.
  */
 export class SilenceDetector {
   readonly #stream: Socket | null;
@@ -59,7 +59,7 @@ export class SilenceDetector {
     const { bytesRead } = this.#stream;
     if (bytesRead > this.#bytesRead) this.heard(now);
     this.#bytesRead = bytesRead;
-    // The kernel may still hold bytes to send, so the peer gets one more timeout.
+    // Outgoing bytes have moved, but more may still be buffered in the kernel, so the peer gets an extra timeout.
     if (this.#progress.hasMoved(this.#stream)) this.heard(now + this.#timeoutMs);
   }
 }

@@ -29,8 +29,8 @@ export interface SecureDial {
 
 /**
  * Returns a function that supplies the TLS options for each new connection. If `tls` is a function, it is called each
- * time, so that certificates can be rotated. If it throws or returns unusable certificates, as may happen during a
- * rotation, the previous ones stay in use and the process gets one warning per reason.
+ * time, so that certificates can be rotated. If that call throws or returns unusable certificates, the previous
+ * certificates stay in use and the process gets one warning per reason.
  * @throws {RaftKvError} INVALID_ARGUMENT if the initial certificates are unusable.
  */
 export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => SecureDial {

@@ -10,11 +10,10 @@ function fromPackage(): typeof Imported {
       require.resolve("ws/package.json").replace(/package\.json$/, "index.js"),
     ) as typeof Imported;
   } catch {
-    // A bundle has no such path. The first connection then reports that it cannot access the socket.
+    // In a bundle the path does not exist. The first connection will report that it cannot access the socket.
     return Imported;
   }
 }
 
-/** The WebSocket class of the `ws` package, in every runtime that can load it. */
 export const WebSocket = process.versions["bun"] === undefined ? Imported : fromPackage();
 export type WebSocket = Imported;

@@ -1,6 +1,6 @@
 import { queueMicrotask } from "@raftkv/protocol/timers";
 
-/** Calls an application callback. An error becomes an uncaught exception and does not reach the caller (J). */
+/** Calls an application callback. If it throws, the error surfaces as an uncaught exception instead (J). */
 export function callListener(listener: () => void): void {
   try {
     listener();

@@ -10,7 +10,6 @@ import type { WatchOptions } from "./watch.js";
 
 export const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
 
-/** Validates the arguments of `client.watch` and starts the watch. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function openWatch<K extends Bytes>(
   watches: WatchSet,
   namespace: Namespace | null,

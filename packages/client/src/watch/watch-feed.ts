@@ -2,7 +2,6 @@ import type { KeyRange } from "@raftkv/protocol";
 import type { EventBatch, KeyNaming, Transaction, WatchEvent } from "./event-batch.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 
-/** Selects the events of a watch. */
 export interface WatchQuery {
   readonly range: KeyRange;
   readonly wantPrevious: boolean;
@@ -27,7 +26,7 @@ export class WatchFeed {
   #queuedBytes = 0;
   /** The revision that the consumer is partway through, or 0. */
   #deliveringRevision = 0;
-  /** The events received so far of an incomplete transaction. */
+  /** The events of a transaction that has not arrived completely yet. */
   #partial: Transaction = [];
   #ending: { readonly error: unknown } | null = null;
   #consumer: ItemConsumer<WatchEvent> | null = null;
@@ -61,7 +60,6 @@ export class WatchFeed {
     return this.#queuedBytes > this.#queuedBytesMax;
   }
 
-  /** Whether the buffer has drained enough to resume. */
   get hasRoom(): boolean {
     return this.#queuedBytes <= this.#queuedBytesMax / 2;
   }
@@ -102,7 +100,6 @@ export class WatchFeed {
     else reportEnd(consumer, this.#ending.error);
   }
 
-  /** Removes and returns all buffered transactions. */
   takeWaiting(): readonly Transaction[] {
     const waiting = this.#queue.map(({ events }) => events);
     this.#queue = [];

@@ -19,8 +19,8 @@ interface Waiting<Item> {
 }
 
 /**
- * Flattens batches into single items. It creates one promise per item, where nested async generators create a dozen.
- * With a thousand watches in a process, those promises would be the largest cost.
+ * Flattens batches into single items. This class creates one promise per item, whereas nested async generators create a
+ * dozen. With a thousand watches in a process, the extra promises would be the largest cost.
  */
 export class EventIterator<Item> implements AsyncIterableIterator<Item, void, undefined>, ItemConsumer<Item> {
   readonly #source: ItemSource<Item>;
@@ -72,7 +72,7 @@ export class EventIterator<Item> implements AsyncIterableIterator<Item, void, un
     this.#end();
   }
 
-  /** Requests items while a `next` is pending. It loops so that synchronous answers do not cause recursion. */
+  /** Requests items while a `next` is pending. The loop avoids recursion when the source answers synchronously. */
   #ask(): void {
     if (this.#isAsking) return;
     this.#isAsking = true;

@@ -8,12 +8,11 @@ export interface OutageListener {
   readonly onConnected: (() => void) | null;
 }
 
-/** The interval between checks of a watch. */
 const CHECK_MS = 100;
 
 /**
- * Reports when no node has served a watch for `limitMs`, and when one serves it again. It counts checks instead of
- * elapsed time, so that a stall of this process is not mistaken for an outage. Returns a function that stops it.
+ * Reports when no node has served a watch for `limitMs`, and again when service resumes. Checks are counted rather than
+ * timed, so that a stall of this process is not mistaken for an outage. Returns a function that stops the checks.
  */
 export function listenForOutages(
   { onConnected, onDisconnected }: OutageListener,

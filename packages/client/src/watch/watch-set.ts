@@ -18,7 +18,6 @@ import type { OutageListener } from "./watch-outage.js";
 
 const BACKOFF_MS = { first: 10, last: 1_000 };
 
-/** The registration of a watch on a node. */
 interface Registration {
   readonly feed: WatchFeed;
   /** The id in the watch's events. Each registration gets a new one, so that late events can be recognized. */
@@ -45,8 +44,8 @@ export interface WatchOwner {
 }
 
 /**
- * A client's watches. Each is registered on one node, and moves if that node is lost or stops being the leader. It then
- * resumes after the last complete revision that it received (F6).
+ * A client's watches. Each watch is registered on one node, and moves if that node is lost or stops being the leader. A
+ * watch that moves resumes after the last complete revision that it received (F6).
  */
 export class WatchSet implements WatchRegistry {
   readonly #dispatcher: Dispatcher;
@@ -86,7 +85,7 @@ export class WatchSet implements WatchRegistry {
       ),
     };
     this.#registrations.set(feed, watch);
-    // Ending quietly here would make a program that restarts its watch loop spin forever.
+    // A closed client is an error here. Ending quietly would make a program that restarts its watch spin forever.
     if (this.#closed) this.end(feed, closedError());
     else this.#register(watch);
   }
@@ -114,7 +113,7 @@ export class WatchSet implements WatchRegistry {
   sending(feed: WatchFeed): number {
     const watch = this.#registrations.get(feed);
     this.#lastWatchId += 1;
-    if (watch === undefined) return this.#lastWatchId; // it has ended, so `registered` will cancel it
+    if (watch === undefined) return this.#lastWatchId; // The watch has ended, so `registered` will cancel it.
     this.#byWatchId.delete(watch.watchId);
     watch.watchId = this.#lastWatchId;
     this.#byWatchId.set(watch.watchId, watch);
@@ -207,7 +206,6 @@ export class WatchSet implements WatchRegistry {
     }, delayMs);
   }
 
-  /** Unregisters a watch from its node, if it has one. */
   #unregister(watch: Registration): void {
     this.#byWatchId.delete(watch.watchId);
     if (watch.connection !== null) this.#dispatcher.cancelWatch(watch.connection, watch.watchId);

@@ -78,7 +78,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
         },
       });
     });
-    // A program that never awaits `started` gets the error from its loop instead.
+    // Avoid an unhandled rejection. A program that never awaits `started` gets the error from its loop instead.
     this.started.catch(() => {});
     if (signal?.aborted === true) onAbort();
   }
@@ -91,9 +91,7 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
     return this.#feed.firstUndelivered;
   }
 
-  /**
-   * Why the watch ended, or null while it runs. Check it after a loop, which also ends quietly if the client closes.
-   */
+  /** Why the watch ended, or null while it runs. Use it to find out whether a loop ended because the client closed. */
   get endReason(): WatchEndReason | null {
     return this.#endReason;
   }
