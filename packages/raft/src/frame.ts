@@ -38,7 +38,6 @@ export class Frame {
   readonly kind: EntryKind;
   readonly source: Buffer;
   readonly start: number;
-  /** The size in bytes, including the header. */
   readonly size: number;
 
   constructor(header: FrameHeader, source: Buffer, start: number, size: number) {
@@ -51,12 +50,10 @@ export class Frame {
     this.size = size;
   }
 
-  /** The offset of the body in `source`. */
   get bodyFrom(): number {
     return this.start + FRAME_HEADER_BYTES;
   }
 
-  /** The offset in `source` just after the frame. */
   get end(): number {
     return this.start + this.size;
   }
@@ -72,7 +69,6 @@ export class Frame {
   }
 }
 
-/** The bytes are not a valid frame. */
 export class FrameError extends Error {
   override readonly name = "FrameError";
   readonly code = "BAD_FRAME";
@@ -95,10 +91,7 @@ export function frameSize(bodyBytes: number): number {
   return FRAME_HEADER_BYTES + bodyBytes;
 }
 
-/**
- * Writes the header for a body that is already in `target` at `offset + FRAME_HEADER_BYTES`. The returned frame refers
- * to `target`.
- */
+/** Writes the header of a frame at `offset`, whose body must already be in place. The frame refers to `target`. */
 export function sealFrame(target: Buffer, offset: number, bodyBytes: number, header: FrameHeader): Frame {
   const end = offset + FRAME_HEADER_BYTES + bodyBytes;
   writeUint32(target, offset, FRAME_HEADER_BYTES + bodyBytes);
@@ -113,17 +106,13 @@ export function sealFrame(target: Buffer, offset: number, bodyBytes: number, hea
   return new Frame(header, target, offset, end - offset);
 }
 
-/** Encodes a frame into a new buffer. */
 export function encodeFrame(header: FrameHeader, body: Uint8Array): Frame {
   const target = Buffer.allocUnsafe(frameSize(body.byteLength));
   target.set(body, FRAME_HEADER_BYTES);
   return sealFrame(target, 0, body.byteLength, header);
 }
 
-/**
- * Reads and verifies the frame at `offset`.
- * @throws {FrameError} if it is truncated, has an unknown format or fails its checksum (W2).
- */
+/** Reads the frame at `offset`. Throws `FrameError` if it is truncated, corrupt or of an unknown format (W2). */
 export function readFrame(source: Buffer, offset: number): Frame {
   const left = source.length - offset;
   if (left < FRAME_HEADER_BYTES)

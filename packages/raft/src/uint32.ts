@@ -1,6 +1,6 @@
 /**
- * Reads a little-endian integer without bounds checks. `Buffer`'s methods validate their arguments and take three times
- * as long, and every node handles a dozen such integers per entry.
+ * Reads a little-endian integer without bounds checks. Every entry needs a dozen such reads and writes, and the methods
+ * of `Buffer` take three times as long because they validate their arguments.
  */
 export function readUint32(source: Uint8Array, at: number): number {
   const low = (source[at] ?? 0) | ((source[at + 1] ?? 0) << 8) | ((source[at + 2] ?? 0) << 16);

@@ -16,7 +16,7 @@ export function handleAppendRequest(state: RaftState, message: AppendRequest): v
       acknowledge(state, message, state.commitIndex);
       return;
     }
-    // Committed entries match every later leader's log, so the consistency check can be skipped.
+    // The previous entry is committed, so it matches the leader's log and needs no consistency check.
   } else if (log.termAt(message.prevLogIndex) !== message.prevLogTerm) {
     refuse(state, message);
     return;
@@ -32,11 +32,11 @@ export function handleAppendRequest(state: RaftState, message: AppendRequest): v
     state.outbox.saveEntriesFrom(from);
   }
   acknowledge(state, message, end);
-  // Commit only what this message covers: later entries may be another leader's (figure 3.1, step 5).
+  // Entries after `end` may be from another leader, so they must not be committed (figure 3.1, step 5).
   advanceCommit(state, logIndex(Math.min(message.commitIndex, end)));
 }
 
-/** Returns the first index that is missing or conflicts, so that only a real conflict truncates (R10). */
+/** Returns the first index that is missing or conflicts. Entries that already match are never truncated (R10). */
 function firstNewIndex(state: RaftState, entries: EntryShapes): LogIndex {
   const { log } = state;
   for (const run of entries.runs) {
@@ -62,7 +62,7 @@ function acknowledge(state: RaftState, request: AppendRequest, matchIndex: LogIn
   });
 }
 
-/** Hints at the last index where the logs may match, so the leader can skip a whole term per probe (R13). */
+/** Rejects with the last index at which the logs may match, so the leader can skip a whole term per probe (R13). */
 function refuse(state: RaftState, request: AppendRequest): void {
   const { log } = state;
   const hintIndex = log.lastAtOrBelow(request.prevLogIndex, request.prevLogTerm);

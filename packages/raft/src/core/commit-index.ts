@@ -12,7 +12,7 @@ export class EntriesLostError extends Error {
 }
 
 /**
- * Adopts a commit index from the leader, which never exceeds what this follower has acknowledged (R10).
+ * Adopts the leader's commit index, which is capped at the last index that this follower acknowledged (R10).
  * @throws {EntriesLostError} if the log ends before `index`.
  */
 export function commitAcknowledged(state: RaftState, index: LogIndex): void {

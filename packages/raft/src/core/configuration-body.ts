@@ -1,7 +1,6 @@
 import { serverId } from "./types.js";
 import type { Configuration, LeaseSettings, MemberDirectory, MemberEntry, ServerId } from "./types.js";
 
-/** The size of an entry's header, on disk and on the wire. */
 export const ENTRY_HEADER_BYTES = 32;
 
 /** Configurations are stored as JSON, since they are small, rare and useful to read in a log dump. */
@@ -21,7 +20,7 @@ export function configurationEntryBytes(configuration: Configuration): number {
   return bytes;
 }
 
-/** @throws {TypeError} if the body is not a configuration. With a valid checksum, a newer version wrote it. */
+/** Throws `TypeError` if the body is not a configuration, for example because a newer version wrote it. */
 export function decodeConfiguration(body: string): Configuration {
   const value = JSON.parse(body) as Partial<Record<keyof Configuration, unknown>> | null;
   if (typeof value?.autoLeave !== "boolean") {

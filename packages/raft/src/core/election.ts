@@ -48,15 +48,15 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * A server that the latest configuration removes as a voter still campaigns until that is committed, because it may
- * have the only electable log (§4.2.2). Its own vote does not count then.
+ * A voter that is being removed still campaigns until the removal is committed, because no other server may have a log
+ * that can win (§4.2.2). Its vote for itself does not count in such an election.
  */
 function mayCampaign(state: RaftState): boolean {
   const { commitIndex, log, options } = state;
   return log.configurationsFrom(commitIndex).some((configuration) => isVoter(configuration, options.id));
 }
 
-/** Starts an election (§3.4). The requests and the server's own vote wait until term and vote are synced (R1). */
+/** Starts an election (§3.4). Requests are sent, and the own vote is counted, only after the vote is synced (R1). */
 export function startElection(state: RaftState, { transfer }: { readonly transfer: boolean }): void {
   leaveRole(state);
   state.role = "candidate";
@@ -97,7 +97,7 @@ export function handlePreVoteRequest(state: RaftState, message: PreVoteRequest):
     kind: "preVoteResponse",
     from: state.options.id,
     to: message.from,
-    // A grant echoes the requested term, and a rejection carries the voter's own (R2).
+    // A grant echoes the requested term, and a rejection carries the voter's current term (R2).
     term: granted ? message.term : state.currentTerm,
     granted,
   });
@@ -149,8 +149,8 @@ export function handleVoteResponse(state: RaftState, message: VoteResponse): voi
 }
 
 /**
- * Whether a leader other than `candidate` holds this server's lease promise, or was heard from within the minimum
- * election timeout and has not disconnected since (R4, R8, R19).
+ * Whether this server still follows a leader other than `candidate` (R4, R8, R19). It does while bound by a lease
+ * promise, or if that leader was heard from within the minimum election timeout and has not disconnected since.
  */
 export function hearsAnotherLeader(state: RaftState, candidate: ServerId): boolean {
   if (state.role === "leader") return true;
@@ -175,8 +175,8 @@ function recordVote(state: RaftState, voter: ServerId, granted: boolean): void {
 }
 
 /**
- * Detects a likely split vote: there is no winner, some voters have rejected, and at most one has not answered. That
- * one is presumably the failed leader, so without a quick retry all candidates would wait a full timeout.
+ * Detects a likely split vote: nobody has won, some voters have rejected, and at most one voter has not answered. The
+ * silent voter is probably the failed leader, so waiting for it would waste a full election timeout.
  */
 function isSplit({ log, votes }: RaftState): boolean {
   const { voters, outgoing } = log.configuration;

@@ -5,9 +5,9 @@ const CHUNK_ENTRIES = 4096;
 const EXACT_CHUNKS = 16;
 
 /**
- * The size of each log entry. One number per entry would take gigabytes on a witness that keeps the log for days while
- * a member is down (R24). Old committed entries therefore have only approximate sizes (`SizeSums`), which are good
- * enough for sizing messages.
+ * The size of each log entry. A witness may keep its log for days while a member is down (R24), and one number per
+ * entry would then take gigabytes. Old committed entries therefore have only approximate sizes (`SizeSums`), which are
+ * good enough for sizing messages.
  */
 export class EntrySizes {
   /** Each chunk holds the exact sizes of CHUNK_ENTRIES entries. #chunks[0] is chunk number #firstChunk. */
@@ -16,7 +16,6 @@ export class EntrySizes {
   /** The approximate sizes of the entries before the exact ones. */
   #sums: SizeSums;
 
-  /** `from` is the index of the first entry to be appended. */
   constructor(from: number) {
     this.#firstChunk = Math.floor(from / CHUNK_ENTRIES);
     this.#sums = new SizeSums(from);
@@ -70,7 +69,6 @@ export class EntrySizes {
     return end;
   }
 
-  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     if (from < this.#sums.end) {
       this.#sums.truncate(from);

@@ -2,10 +2,7 @@ import type { Message } from "./messages.js";
 import type { MembershipChange } from "./membership-change.js";
 import type { LeaseSettings, LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/**
- * A command to append to the log. The core reads only its size, and the shell may add any fields that it needs to
- * answer the client.
- */
+/** A command to append to the log. The core reads only `bytes`, and the shell may add its own fields. */
 export interface Proposal {
   /** The size of the entry on disk and on the wire. */
   readonly bytes: number;
@@ -17,13 +14,13 @@ export type RaftEvent<P extends Proposal = Proposal> =
   | { readonly kind: "tick" }
   | { readonly kind: "receive"; readonly message: Message }
   | { readonly kind: "propose"; readonly proposals: readonly P[] }
-  /** This write and all earlier ones are on disk. It is not named by index, since entries can be replaced (R15). */
+  /** This write and all earlier ones are on disk. A log index would be ambiguous, as entries can be replaced (R15). */
   | { readonly kind: "persisted"; readonly writeSeq: number }
   /** The state machine has applied all entries up to `index`. */
   | { readonly kind: "applied"; readonly index: LogIndex }
   /** Requests the read index for a linearizable read. `readId` is returned in a grant or a rejection. */
   | { readonly kind: "read"; readonly readId: number }
-  /** Like `read`, but never granted by a lease. Retries a read whose lease expired before it was answered (R19). */
+  /** Like `read`, but never granted by a lease. Used to retry a read whose lease expired too soon (R19). */
   | { readonly kind: "readByMajority"; readonly readId: number }
   /** Messages in flight to the peer may have been lost. A leader goes back to probing it. */
   | { readonly kind: "unreachable"; readonly peer: ServerId }
@@ -44,13 +41,13 @@ export type RaftEvent<P extends Proposal = Proposal> =
   /** Enables, disables or reconfigures leader leases by appending a configuration entry (R19). */
   | { readonly kind: "changeLease"; readonly lease: LeaseSettings | null }
   /**
-   * The shell has synced the base from `Raft.baseAt(index)` and discarded the entries up to it (§5.1). `index` must not
-   * exceed the store's checkpoint (S4) or, on a witness, `Ready.compactable` (R24).
+   * The shell has synced the base from `Raft.baseAt(index)` and discarded the entries up to `index` (§5.1). `index`
+   * must not exceed the store's checkpoint (S4). On a witness it must not exceed `Ready.compactable` (R24).
    */
   | { readonly kind: "compacted"; readonly index: LogIndex }
   /**
    * A snapshot that covers `base` is complete, verified and durable next to the live store. `from` and `term` come from
-   * its `installSnapshot` message, and the snapshot is discarded if they are outdated (R23).
+   * its `installSnapshot` message. The snapshot is discarded if the leader or term has changed since (R23).
    */
   | {
       readonly kind: "snapshotReceived";

@@ -9,8 +9,8 @@ import type { ServerId } from "./types.js";
 
 /**
  * When a follower loses its connection to the leader, it campaigns after a few ticks instead of an election timeout
- * (R4). A false alarm is harmless, because servers that still hear the leader reject the pre-vote. This is disabled
- * with leases, which rely on every follower waiting for its full timeout (R19).
+ * (R4). A false alarm is harmless, because servers that still hear the leader reject the pre-vote. Fast failover is off
+ * when leases are on, because a lease relies on every follower waiting for its full timeout (R19).
  */
 export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (state.role === "leader") {

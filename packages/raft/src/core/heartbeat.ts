@@ -10,7 +10,7 @@ import { logIndex } from "./types.js";
 import type { ServerId } from "./types.js";
 import { leastDataDurable } from "./witness.js";
 
-/** Every heartbeat carries the latest read round, so the next one makes up for a lost one (R18). */
+/** Every heartbeat carries the latest read round, so a lost heartbeat only delays the round (R18). */
 export function broadcastHeartbeats(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
   if (state.leaderReads.round !== null) state.leaderReads.round.askedAll = true;
@@ -62,8 +62,8 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
 }
 
 /**
- * A leader that has not heard from a majority for an election timeout steps down. Otherwise its heartbeats would keep
- * the followers that it still reaches from electing a leader that can commit (R7, thesis §6.2).
+ * A leader that has not heard from a majority for an election timeout steps down (R7, thesis §6.2). Such a leader
+ * cannot commit, yet its heartbeats would stop any followers that receive them from electing a new leader.
  */
 export function checkQuorum(state: RaftState): void {
   const { options, progress } = state;

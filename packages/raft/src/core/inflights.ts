@@ -39,7 +39,6 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Frees the appends whose entries are all at or below `index`. */
   release(index: LogIndex): void {
     while (this.#head < this.#lastIndexes.length && (this.#lastIndexes[this.#head] ?? Infinity) <= index) {
       this.#bytes -= this.#sizes[this.#head] ?? 0;

@@ -3,7 +3,6 @@ export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";
 }
 
-/** @throws {InvariantViolation} if `condition` is false. `what` states the invariant. */
 export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new InvariantViolation(what);
 }

@@ -6,10 +6,7 @@ import { isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/**
- * Transfers leadership to another voter (§3.10). The leader stops accepting proposals (R20), brings the target up to
- * date, and then tells it to campaign.
- */
+/** Starts a transfer (§3.10). The leader rejects proposals (R20) until the target has caught up and campaigned. */
 export function handleTransferLeadership(state: RaftState, to: ServerId | null): void {
   if (state.role !== "leader") {
     refuse(state, state.leader === null ? "noLeader" : "notLeader");
@@ -73,9 +70,9 @@ export function tickTransfer(state: RaftState): void {
 export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   const stale = message.lastLogIndex !== state.log.lastIndex || state.leader !== message.from;
   if (stale || state.role !== "follower" || !isVoter(state.log.configuration, state.options.id)) return;
-  // A server with a damaged store would only transfer again, perhaps back to another damaged server (R26).
+  // If elected, a server with a damaged store would just pass leadership on, perhaps to another such server (R26).
   if (state.isStoreDamaged) return;
-  // A transfer skips the pre-vote, and voters grant it even while they hear from the leader (§3.10, R4).
+  // A transfer skips the pre-vote, and voters grant their votes even while they hear from the leader (§3.10, R4).
   startElection(state, { transfer: true });
 }
 
@@ -108,7 +105,7 @@ function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 
-/** Outgoing voters of a joint configuration qualify too: one may be the only up-to-date data member (R24). */
+/** Outgoing voters of a joint configuration may lead too, since no other data member may be up to date (R24). */
 function mayLead(state: RaftState, id: ServerId): boolean {
   return id !== state.options.id && isVoter(state.log.configuration, id) && !isWitness(state, id);
 }

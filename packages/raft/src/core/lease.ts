@@ -6,12 +6,11 @@ import type { ReadGrant } from "./ready.js";
 import type { RaftState } from "./state.js";
 import type { LeaseSettings, ServerId } from "./types.js";
 
-/** Returns the lease settings of the current configuration, or null if leases are off (R19). */
 export function leaseSettings(state: RaftState): LeaseSettings | null {
   return state.log.configuration.lease ?? null;
 }
 
-/** Records the time. After a restart, the first call renews any lease promise that may have been lost (R8). */
+/** Records the time. A restart forgets any lease promise, so the first call assumes that one was just made (R8). */
 export function clockSeen(state: RaftState, nowMicros: number | null): void {
   if (nowMicros === null) {
     invariant(state.nowMicros === null, "the clock is given with every step or with none (R19)");
@@ -34,9 +33,9 @@ export function isPromised(state: RaftState): boolean {
 }
 
 /**
- * Returns the timestamp for a heartbeat to this member, or 0 to request no lease promise. A promise is requested only
- * once the member has the current configuration on disk, with no other leader's entries after it. The member then
- * promises the duration that this leader assumes, and still knows that duration after a restart (R8, R19).
+ * Returns the timestamp for a heartbeat to this member, or 0 to request no lease promise. The leader requests a promise
+ * only once the member has synced the current configuration and the first entry of this term. Both servers then use the
+ * same lease duration, and the member still knows that duration after a restart (R8, R19).
  */
 export function promiseAsked({ log, nowMicros }: RaftState, { matchIndex }: Progress): number {
   return matchIndex >= Math.max(log.configurationIndex, log.lastTermFrom) ? (nowMicros ?? 0) : 0;
@@ -75,9 +74,9 @@ export function validLease(state: RaftState): number | null {
 }
 
 /**
- * Whether a read granted under a lease may still be answered at `nowMicros` (R19). The current lease must be valid too.
- * Leases may have been disabled or shortened since the grant, and a restarted voter honors only the new settings (R8).
- * Or the membership may have changed to a majority that never promised anything.
+ * Whether a read granted under a lease may still be answered at `nowMicros` (R19). The current lease must be valid too,
+ * because the configuration may have changed since the grant. A restarted voter honors only the new lease settings,
+ * which may be shorter (R8), and a new majority may have made no promise at all.
  */
 export function leaseHolds(state: RaftState, grant: ReadGrant, nowMicros: number): boolean {
   if (grant.leaseEndMicros === null) return true;

@@ -39,7 +39,6 @@ export class LogShape {
     return this.#base;
   }
 
-  /** Equals `base.index` if the log is empty. */
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }
@@ -112,7 +111,7 @@ export class LogShape {
     return this.#runs[this.#runAt(index)]?.term ?? null;
   }
 
-  /** Sizes of old committed entries are approximate, here and in the other methods. */
+  /** The size of an old committed entry is approximate. This also applies to the other methods that use sizes. */
   sizeAt(index: LogIndex): number {
     invariant(index > this.#base.index && index <= this.#lastIndex, "the index is in the log");
     return this.#sizes.at(index);
@@ -136,7 +135,6 @@ export class LogShape {
     this.#lastIndex = logIndex(to - 1);
   }
 
-  /** Appends one entry and returns its index. */
   append(entryTerm: Term, bytes: number, configuration: Configuration | null): LogIndex {
     invariant(entryTerm >= this.lastTerm, "terms in a log never fall");
     const index = logIndex(this.#lastIndex + 1);
@@ -173,7 +171,7 @@ export class LogShape {
     this.#lastIndex = logIndex(from - 1);
   }
 
-  /** Returns the exclusive end of a message that starts at `from`: at most `bytesMax`, but at least one entry. */
+  /** Returns the exclusive end of the entries from `from` on that fit in `bytesMax`. One entry always fits. */
   endWithin(from: LogIndex, bytesMax: number): LogIndex {
     return logIndex(this.#sizes.endWithin(from, this.#lastIndex + 1, bytesMax));
   }
@@ -211,9 +209,9 @@ export class LogShape {
   }
 
   /**
-   * Returns the largest index at or below `index` whose term is at most `maxTerm`. That is the last point where this
-   * log can match a log that has `maxTerm` at `index`. Leader and follower both use it to skip a whole term per
-   * rejected append (R13). The result is below the base if that point is compacted.
+   * Returns the largest index at or below `index` whose term is at most `maxTerm`. This is the last point where this
+   * log can match a log that has `maxTerm` at `index`. Leader and follower both use this method to skip a whole term
+   * per rejected append (R13). The result is below the base if that point is compacted.
    */
   lastAtOrBelow(index: LogIndex, maxTerm: Term): LogIndex {
     const baseIndex = this.#base.index;

@@ -14,7 +14,7 @@ export type MemberChange =
   | { readonly kind: "demote"; readonly id: ServerId }
   | { readonly kind: "remove"; readonly id: ServerId };
 
-/** An atomic change to the members (§4), to their directory, or to both. */
+/** An atomic change to the members (§4), to the directory of their names and addresses, or to both. */
 export interface MembershipChange {
   readonly members: readonly MemberChange[];
   /**
@@ -95,7 +95,6 @@ export function withoutOutgoing(joint: Configuration): Configuration {
   return { ...left, witnesses: joint.witnesses.filter((id) => isMember(left, id)) };
 }
 
-/** Whether the lease settings are valid. */
 export function isValidLease({ electionTimeoutMicros, marginPercent }: LeaseSettings): boolean {
   return (
     Number.isSafeInteger(electionTimeoutMicros) &&

@@ -18,7 +18,6 @@ export interface PreVoteResponse extends Envelope<"preVoteResponse"> {
   readonly granted: boolean;
 }
 
-/** RequestVote (thesis §3.4). */
 export interface VoteRequest extends Envelope<"voteRequest"> {
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
@@ -64,11 +63,11 @@ export interface HeartbeatRequest extends Envelope<"heartbeatRequest"> {
 export interface HeartbeatResponse extends Envelope<"heartbeatResponse"> {
   /** Echoed from the request. It confirms this round and all earlier ones (R18). */
   readonly readRound: number;
-  /** Echoed as a promise to elect no other leader for an election timeout, or 0 for no promise (R19). */
+  /** Echoed from the request to promise not to elect another leader for an election timeout, otherwise 0 (R19). */
   readonly sentMicros: number;
 }
 
-/** Sends a follower a new commit index when no append is about to carry it. There is no response. */
+/** Tells a follower the new commit index when there is no append to carry it. There is no response. */
 export interface CommitNotice extends Envelope<"commitNotice"> {
   /** The leader's commit index, capped at the receiver's matchIndex (R10). */
   readonly commitIndex: LogIndex;

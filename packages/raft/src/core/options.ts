@@ -9,9 +9,8 @@ export interface RaftOptions {
   readonly seed: number;
   /** Must increase with every start of this server (R18). */
   readonly bootEpoch: number;
-  /** A leader's heartbeat interval. */
   readonly heartbeatTicks: number;
-  /** The timeout is drawn from [this, 1.5 x this). Must be at least 3 heartbeat intervals. */
+  /** The minimum election timeout, at least 3 heartbeat intervals. The actual timeout is up to 50% longer. */
   readonly electionTimeoutTicks: number;
   /** The maximum size of the entries in one append. A larger entry is sent by itself. */
   readonly messageBytesMax: number;
@@ -27,9 +26,8 @@ export interface RaftOptions {
    */
   readonly priority: number;
   /**
-   * After the leader's connection drops, the first voter campaigns within this many ticks, and each further voter this
-   * many ticks later. A failed campaign is retried almost as quickly. With 0, dropped connections are ignored and every
-   * campaign waits for an election timeout (R4).
+   * After the leader's connection drops, the voters campaign in turn, and each turn lasts this many ticks. A failed
+   * campaign is retried almost as quickly. With 0, every campaign waits for an election timeout (R4).
    */
   readonly fastFailoverTicks: number;
   /** A learner that is more than this many entries behind is not promoted (R22). */
@@ -50,7 +48,7 @@ export const DEFAULT_RAFT_LIMITS = {
 
 /** The metadata of the recovered entries after the base. */
 export interface RestartEntries extends Omit<EntryShapes, "sizes"> {
-  /** An `EntrySizes` is taken over by one `Raft` and must not be shared. An array needs more memory at startup. */
+  /** `Raft` takes ownership of an `EntrySizes`, so it must not be shared. An array needs more memory at startup. */
   readonly sizes: EntrySizes | ArrayLike<number>;
 }
 

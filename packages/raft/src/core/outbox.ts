@@ -38,7 +38,7 @@ export class Outbox<P extends Proposal> {
   #heldBack: Message[] = [];
   #hardState: HardState | null = null;
   #base: LogBase | null = null;
-  /** The first index that is not part of any write yet, or null if there is none. */
+  /** The first index that has not been handed to the shell for writing, or null if there is none. */
   #unwrittenFrom: LogIndex | null = null;
   readonly #pending: PendingWrite[] = [];
   #lastWriteSeq = 0;
@@ -58,7 +58,7 @@ export class Outbox<P extends Proposal> {
     this.#sendNow.push(message);
   }
 
-  /** Queues a message that vouches for a term, vote or entries. It is sent after all writes so far (R1). */
+  /** Queues a message that vouches for a term, vote or entries. It waits until all writes so far are synced (R1). */
   sendAfterSync(message: Message): void {
     if (message.kind === "appendResponse" && message.success) this.#dropCoveredAck(message);
     this.#heldBack.push(message);
@@ -68,12 +68,12 @@ export class Outbox<P extends Proposal> {
     this.#hardState = { currentTerm, votedFor };
   }
 
-  /** Schedules the entries from `from` on for writing, replacing any that the disk has there. */
+  /** Schedules the entries from `from` on for writing. They replace any entries on disk at those indexes. */
   saveEntriesFrom(from: LogIndex): void {
     if (this.#unwrittenFrom === null || from < this.#unwrittenFrom) this.#unwrittenFrom = from;
   }
 
-  /** Keeps pending writes from making the truncated indexes, `from` and above, count as durable (R15). */
+  /** Called after a truncation, so that no pending write marks an index from `from` on as durable (R15). */
   truncated(from: LogIndex): void {
     const last = logIndex(from - 1);
     for (const write of this.#pending) if (write.lastIndex > last) write.lastIndex = last;

@@ -16,13 +16,13 @@ export class Progress {
   matchIndex: LogIndex = logIndex(0);
   nextIndex: LogIndex;
   state: ProgressState = "probe";
-  /** Whether a probe is outstanding. The next one waits for a response to it or to a heartbeat. */
+  /** Whether a probe is outstanding. The next probe waits until the member answers this probe or a heartbeat. */
   probeSent = false;
   /** The leader's tick count at the member's last response (R7). */
   heardTick: number;
   /** The index of the snapshot being sent, or 0. */
   snapshotIndex: LogIndex = logIndex(0);
-  /** Set from a snapshot until the member reaches the commit index. Compacting meanwhile would force another (R23). */
+  /** True while the member catches up after a snapshot. The leader retains more log to avoid a second one (R23). */
   catchingUp = false;
   /** The send time of the latest heartbeat that this member answered with a lease promise (R19). */
   promisedSentMicros = 0;
@@ -32,7 +32,7 @@ export class Progress {
   retransmitTick = -Infinity;
   /** The latest read confirmation round that this member answered (R18). */
   readRoundAcked = 0;
-  /** The tick at which the member last failed to take over leadership, e.g. with a damaged store, or 0 (R26). */
+  /** The tick at which a leadership transfer to this member last failed, or 0. Its store may be damaged (R26). */
   declinedTick = 0;
   readonly inflights: Inflights;
 
@@ -107,10 +107,7 @@ export class Progress {
     return true;
   }
 
-  /**
-   * Handles a rejected append. `retryFrom` is the last index at which the logs may match. Returns false if the
-   * rejection is stale (R11).
-   */
+  /** Handles a rejected append, or returns false if it is stale (R11). The logs may match up to `retryFrom`. */
   refused(prevLogIndex: LogIndex, retryFrom: LogIndex): boolean {
     // A snapshot is already on its way to repair the log.
     if (this.state === "snapshot") return false;

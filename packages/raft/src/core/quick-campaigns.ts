@@ -9,8 +9,8 @@ import type { RaftState } from "./state.js";
  * may have failed because voters still counted the old leader as alive, had longer logs, or split the vote. Retrying is
  * harmless, since a pre-vote cannot disturb a working leader (R4).
  *
- * This is disabled with leases, which rely on every follower waiting for its full timeout (R19), and on a witness,
- * which would only transfer leadership again (R24).
+ * Quick campaigns are off when leases are on, because a lease relies on every follower waiting for its full timeout
+ * (R19). A witness does not use them either, since it would only pass leadership on (R24).
  */
 export function campaignSoon(state: RaftState): void {
   const { configuration } = state.log;

@@ -16,7 +16,7 @@ export function quorumReached(configuration: Configuration, reachedBy: (voter: S
   return Math.min(incoming, halfReached(configuration.outgoing, reachedBy));
 }
 
-/** Reused, since this runs for every acknowledgement. */
+/** Reused, because `halfReached` runs for every acknowledgement. */
 const scratch: number[] = [];
 
 function halfReached(voters: readonly ServerId[], reachedBy: (voter: ServerId) => number): number {
@@ -64,7 +64,6 @@ export function isVoter(configuration: Configuration, id: ServerId): boolean {
   return configuration.voters.includes(id) || configuration.outgoing.includes(id);
 }
 
-/** Returns all voters, outgoing voters and learners, without duplicates and in a fixed order. */
 export function members(configuration: Configuration): ServerId[] {
   return [...new Set([...configuration.voters, ...configuration.outgoing, ...configuration.learners])];
 }

@@ -34,16 +34,16 @@ import type { Configuration, IndexRange, LogBase, LogIndex, ServerId, Term } fro
 import { handOverFromWitness, witnessCompactable } from "./witness.js";
 
 /**
- * One server of one Raft group: events in, effects out. It is synchronous and has no clock, I/O or randomness of its
- * own. The caller that supplies those is the *shell*, and it must:
+ * One server of one Raft group. It takes events and produces effects, synchronously and with no clock, I/O or
+ * randomness of its own. The caller, known as the *shell*, provides all of these. The shell must:
  * - step all events that have arrived, then call `ready()` once;
- * - keep the bodies of `appended` and received entries, which `write`, `sendNow` and `apply` refer to;
- * - send `sendNow` at once;
+ * - keep the bodies of `appended` and received entries, because `write`, `sendNow` and `apply` refer to them;
+ * - send the messages in `sendNow` at once;
  * - persist each `write` in order, and once it is on disk, send its `thenSend` and step `persisted`;
- * - apply `apply` in order and step `applied`, which may overlap with writes;
- * - perform `snapshots` in order, before the `apply` of the same Ready;
- * - follow an `installSnapshot` that has `withData` by the data, then step `snapshotReported`;
- * - stop stepping for good after a failed write (R17, W1).
+ * - apply the entries in `apply` in order, even while writes are in flight, and then step `applied`;
+ * - perform the tasks in `snapshots` in order, before the `apply` of the same Ready;
+ * - send the snapshot data after each `installSnapshot` that has `withData` set, then step `snapshotReported`;
+ * - never call `step` again after a failed write (R17, W1).
  */
 export class Raft<P extends Proposal = Proposal> {
   readonly #state: RaftState<P>;
@@ -156,20 +156,16 @@ export class Raft<P extends Proposal = Proposal> {
     return raftStatus(this.#state);
   }
 
-  /** The term of the entry at `index`, or null outside the log. */
   termAt(index: LogIndex): Term | null {
     return this.#state.log.termAt(index);
   }
 
-  /**
-   * Returns the log base at `index`, or null outside the log. The shell persists it before stepping `compacted`, and
-   * uses it to label a snapshot taken at `index`.
-   */
+  /** Returns the log base for a compaction or snapshot at `index`, or null if `index` is outside the log. */
   baseAt(index: LogIndex): LogBase | null {
     return this.#state.log.baseAt(index);
   }
 
-  /** Whether a granted read may still be answered. Call it after reading the value, as leases expire (R19). */
+  /** Whether a granted read may still be answered. Call this after reading the value, since leases expire (R19). */
   leaseHolds(grant: ReadGrant, nowMicros: number): boolean {
     return leaseHolds(this.#state, grant, nowMicros);
   }
@@ -184,7 +180,7 @@ export class Raft<P extends Proposal = Proposal> {
     return mayRestoreStore(this.#state, index);
   }
 
-  /** If true, `ready()` would return null. It is always false on a leader, a candidate or a witness. */
+  /** If true, `ready()` would return null. Always false on a leader, a candidate or a witness. */
   get isIdle(): boolean {
     const { applyFrom, commitIndex, followerReads, log, options, outbox, role } = this.#state;
     if (role !== "follower" || log.configuration.witnesses.includes(options.id)) return false;
@@ -214,7 +210,7 @@ export class Raft<P extends Proposal = Proposal> {
     const state = this.#state;
     leaveJointWhenCommitted(state);
     handOverFromWitness(state);
-    // A witness that cannot help any data member may just have stepped down.
+    // `handOverFromWitness` may have made this server step down.
     if (state.role !== "leader") return;
     advanceTransfer(state);
     stepDownWhenRemoved(state);

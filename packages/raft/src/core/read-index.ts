@@ -14,7 +14,7 @@ export function handleRead(state: RaftState, readId: number): void {
   else state.outbox.rejected.push({ kind: "read", readId, reason: "noLeader", leader: null });
 }
 
-/** Queues a read again whose lease expired before it was answered (R19). */
+/** Requeues a read whose lease expired before the read was answered (R19). */
 export function handleReadByMajority(state: RaftState, readId: number): void {
   if (state.role === "leader") state.leaderReads.waitingForMajority.push(readId);
   // Followers never grant reads by lease, so an ordinary read will do.

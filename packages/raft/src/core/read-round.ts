@@ -3,16 +3,15 @@ import { quorumReached } from "./quorum.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/** A round that is unconfirmed after this many ticks is sent to all members, in case a fast one has failed. */
+/** A round that is unconfirmed after this many ticks is sent to all members, in case a fast member has failed. */
 const BROADCAST_AFTER_TICKS = 2;
 
 /**
- * Sends a read confirmation round to as few members as possible. Only a majority must answer (R18). With three members
- * that halves the cost of a round, which dominates the cost of reads under light load.
+ * Sends a read confirmation round to as few members as possible, since only a majority must answer (R18). With three
+ * members this halves the cost of a round, and rounds are the main cost of reads under light load.
  *
- * The round goes to the members that confirmed the last broadcast round. A round is broadcast if it is pending at a
- * regular heartbeat, if the chosen members are slow to answer, or if one of them disconnects. The responses then show
- * which members are fastest now.
+ * The round goes to the *fast* members: those that answered the last broadcast round first. A round is broadcast if it
+ * is still pending at a regular heartbeat, or if a fast member is slow to answer or disconnects.
  */
 export function askForRound(state: RaftState): void {
   const { fastPeers } = state.leaderReads;
@@ -20,7 +19,6 @@ export function askForRound(state: RaftState): void {
   else broadcastHeartbeats(state);
 }
 
-/** Remembers the members that confirmed a broadcast round first. */
 export function noteFastPeers(state: RaftState, round: number): void {
   const fastPeers: ServerId[] = [];
   for (const [peer, { readRoundAcked }] of state.progress) {
@@ -36,7 +34,7 @@ export function tickRound(state: RaftState): void {
   if (round.ticks >= BROADCAST_AFTER_TICKS) broadcastHeartbeats(state);
 }
 
-/** Called when a member disconnects. If it was one of the fast members, falls back to broadcasting. */
+/** Called when a member disconnects. If it was a fast member, the leader goes back to broadcasting rounds. */
 export function forgetFastPeer(state: RaftState, peer: ServerId): void {
   const { leaderReads } = state;
   if (leaderReads.fastPeers?.includes(peer) !== true) return;

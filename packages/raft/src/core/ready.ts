@@ -14,7 +14,6 @@ import type {
 
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** This server's role and its view of the leadership. */
 export interface SoftState {
   readonly role: Role;
   readonly currentTerm: Term;
@@ -32,8 +31,8 @@ export interface StorageWrite {
   /** The base of an installed snapshot. It replaces the whole log, and `entries` follow it (R23). */
   readonly base: LogBase | null;
   /**
-   * Ascending and contiguous runs. If they start inside the log, they replace all entries from there on. The bodies are
-   * the ones that were proposed or received with the same index and term.
+   * The entries to write, as ascending and contiguous runs. They replace all stored entries from their first index on.
+   * The shell finds each body by its index and term.
    */
   readonly entries: readonly TermRun[];
   readonly thenSend: readonly Message[];
@@ -56,8 +55,8 @@ export interface ReadGrant {
   readonly index: LogIndex;
   readonly term: Term;
   /**
-   * The expiry of the lease that granted the read, or null if a majority confirmed it. Check `Raft.leaseHolds` after
-   * reading the value and before answering (R19).
+   * When the lease that granted the read expires, or null if a majority confirmed the read. Check `Raft.leaseHolds`
+   * after reading the value and before answering (R19).
    */
   readonly leaseEndMicros: number | null;
 }
@@ -129,8 +128,8 @@ export type SnapshotTask =
   | { readonly kind: "discard" };
 
 /**
- * The work for the shell. It may be done in any order, except that `appended` comes first, because other fields refer
- * to its bodies, and `snapshots` come before `apply`.
+ * The work for the shell. The shell must handle `appended` first, because other fields refer to those entries, and
+ * `snapshots` before `apply`. The rest may be done in any order.
  */
 export interface Ready<P extends Proposal = Proposal> {
   /** Set if the role, term or leader changed since the last Ready. */

@@ -98,7 +98,7 @@ function adoptTerm(state: RaftState, message: Message): boolean {
   return true;
 }
 
-/** Accepts the sender as the leader of the current term, which ends any campaign of this server. */
+/** Accepts the sender as the leader of the current term. If this server was campaigning, it stops. */
 function follow(state: RaftState, message: Message): void {
   invariant(state.role !== "leader", "one leader a term (election safety, §3.4)");
   if (state.role !== "follower" || state.leader !== message.from) {
@@ -107,7 +107,10 @@ function follow(state: RaftState, message: Message): void {
   heardLeader(state, message.from);
 }
 
-/** Tells a stale sender the current term. Otherwise elections could deadlock, or this server never rejoin (R3). */
+/**
+ * Tells a stale sender the current term. Without this reply, elections could deadlock, or a server with a high term
+ * might never rejoin its group (R3).
+ */
 function answerOutdated(state: RaftState, message: Message): void {
   const reply = { from: state.options.id, to: message.from, term: state.currentTerm } as const;
   switch (message.kind) {

@@ -8,7 +8,7 @@ import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
-/** Fills each follower's window. Runs once per Ready, so a burst of proposals becomes one message each. */
+/** Fills each follower's window. This runs once per Ready, so a burst of proposals shares one append. */
 export function replicateToAll(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
     if (peer === state.options.id) continue;
@@ -45,7 +45,7 @@ function sendAppend(state: RaftState, peer: ServerId, progress: Progress): boole
 
 /** Sends an append without entries to learn whether everything before `nextIndex` arrived (R12). */
 function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): void {
-  // The entries in flight may be lost and are now compacted, so only a snapshot can unblock the window.
+  // The entries in flight may be lost. They are compacted and cannot be resent, so the follower needs a snapshot.
   if (progress.nextIndex <= state.log.base.index) {
     sendSnapshot(state, peer, progress);
     return;
@@ -57,8 +57,8 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
 
 /**
  * Limits retransmissions to one per half heartbeat interval. Read rounds produce thousands of heartbeat responses per
- * second, and resending a probe for each would pile up behind a slow disk. Using half the interval ensures that jitter
- * never makes a regular heartbeat miss its retransmission.
+ * second, and a probe for each response would pile up on a follower with a slow disk. With a full interval as the
+ * limit, a regular heartbeat response that came slightly early would trigger no retransmission.
  */
 function mayRetransmit(state: RaftState, progress: Progress): boolean {
   if (state.ticks - progress.retransmitTick < state.options.heartbeatTicks / 2) return false;
@@ -116,8 +116,8 @@ export function handleAppendResponse(state: RaftState, message: AppendResponse):
     return;
   }
   const advanced = progress.acknowledged(message.matchIndex);
-  // Probing ends with any acknowledgement that is not older than matchIndex. The snapshot state ends only with one that
-  // reaches the snapshot's index, since earlier entries are compacted (R23).
+  // Any acknowledgement that is not stale ends probing. To end the snapshot state, the acknowledgement must reach the
+  // snapshot's index, because the leader cannot send the compacted entries before that index (R23).
   const agrees =
     progress.state === "probe"
       ? message.matchIndex >= progress.matchIndex
@@ -133,7 +133,7 @@ export function resumeAfterHeartbeat(state: RaftState, peer: ServerId, progress:
   if (progress.state === "replicate" && progress.matchIndex < state.log.lastIndex) {
     sendEmptyAppend(state, peer, progress);
   }
-  // A witness's snapshot is a single message. No data transfer would report its loss, so it is resent.
+  // A witness's snapshot is a single message whose loss nothing would report, so the leader sends it again.
   if (progress.state === "snapshot" && isWitness(state, peer)) sendSnapshot(state, peer, progress);
 }
 

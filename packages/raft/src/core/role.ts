@@ -19,7 +19,7 @@ export function enterTerm(state: RaftState, term: Term, votedFor: ServerId | nul
   state.votedFor = votedFor;
   state.leaderHeardTicks = Infinity;
   if (state.incomingSnapshot !== null) {
-    // The snapshot comes from the leader of an earlier term (R23).
+    // The incoming snapshot is from the leader of an earlier term, so it is discarded (R23).
     state.incomingSnapshot = null;
     state.outbox.snapshots.push({ kind: "discard" });
   }
@@ -43,7 +43,7 @@ export function leaveRole(state: RaftState): void {
   }
   rejectFollowerReads(state);
   if (state.leaderConnectionLost) {
-    // The timeout was shortened for the lost leader, and must not stay short under the next one (R6).
+    // The election timeout was shortened when the leader was lost. It must not stay short under the next leader (R6).
     state.leaderConnectionLost = false;
     drawElectionTimeout(state);
   }

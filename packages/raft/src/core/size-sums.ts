@@ -2,9 +2,9 @@ const STRETCH_BYTES_MIN = 64 * 1024;
 const STRETCHES_MAX = 256 * 1024;
 
 /**
- * Approximate sizes of consecutive entries, in bounded memory. Entries are grouped into stretches of up to 64 KiB, or
- * of one larger entry, and all entries in a stretch count as equally large. At 262,144 stretches (4 MiB of numbers),
- * the stretch size doubles.
+ * Approximate sizes of consecutive entries, in bounded memory. Entries are grouped into stretches of up to 64 KiB, and
+ * all entries in a stretch count as equally large. A larger entry is a stretch by itself. Once there are 262,144
+ * stretches (4 MiB of memory), the stretch size doubles.
  */
 export class SizeSums {
   /** The first index of each stretch. */
@@ -14,15 +14,12 @@ export class SizeSums {
   #end: number;
   #bytes = 0;
   #stretchBytes = STRETCH_BYTES_MIN;
-  /** Caches the position of the last stretch that was looked up. */
   #lookedUp = 0;
 
-  /** `from` is the index of the first entry to be added. */
   constructor(from: number) {
     this.#end = from;
   }
 
-  /** The index after the last entry. */
   get end(): number {
     return this.#end;
   }
@@ -62,7 +59,6 @@ export class SizeSums {
     return low;
   }
 
-  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     this.#bytes = this.before(from);
     while ((this.#starts.at(-1) ?? 0) >= from) {

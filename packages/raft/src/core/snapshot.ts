@@ -9,7 +9,7 @@ import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
 /**
  * Sends a snapshot to a member that needs compacted entries (§5.3), but only if the member was heard from recently. A
- * leader without data leaves this to its successor (R24, R26).
+ * witness or a leader with a damaged store has no data to send, so the member must wait for the next leader (R24, R26).
  */
 export function sendSnapshot(state: RaftState, peer: ServerId, progress: Progress): void {
   const { log, options } = state;
@@ -33,7 +33,6 @@ export function handleSnapshotReported(state: RaftState, peer: ServerId, ok: boo
   if (state.role === "leader" && progress?.state === "snapshot") progress.snapshotDone(ok);
 }
 
-/** Handles a snapshot announcement from the current term's leader. */
 export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { base, from } = message;
   if (logCovers(state, base)) {
@@ -66,7 +65,7 @@ export function handleSnapshotReceived(
   const incoming = state.incomingSnapshot;
   if (incoming === null || !expectsSnapshot(state, from, sentTerm) || base.index < incoming.base.index) {
     state.outbox.snapshots.push({ kind: "discard" });
-    // The discard also cancels a newer snapshot announced in the same turn, so request that one again.
+    // `discard` also cancels any other snapshot that is being received, so the `receive` task is issued again.
     if (incoming !== null) state.outbox.snapshots.push({ kind: "receive", ...incoming });
     return;
   }
@@ -99,7 +98,7 @@ export function handleCompacted(state: RaftState, index: LogIndex): void {
   state.log.compact(index);
 }
 
-/** Whether the log already covers the snapshot, which then only advances the commit index (R23). */
+/** Whether the log already contains the snapshot's entries. If so, only the commit index needs to advance (R23). */
 function logCovers(state: RaftState, base: LogBase): boolean {
   return base.index <= state.commitIndex || state.log.termAt(base.index) === base.term;
 }

@@ -11,13 +11,13 @@ import type { Role } from "./ready.js";
 import { logIndex } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** The number of quick campaigns per lost leader. A partitioned server then falls back to normal timeouts. */
+/** The number of quick campaigns after losing a leader. After that, a partitioned server uses normal timeouts. */
 const QUICK_CAMPAIGNS = 4;
 
 /** A leadership transfer in progress (§3.10). */
 export interface Transfer {
   readonly to: ServerId;
-  /** Whether the shell requested the transfer and must be told if it fails. A witness starts its own. */
+  /** Whether the shell requested the transfer and must be told if it fails. False if the core started it (R24). */
   readonly commanded: boolean;
   elapsedTicks: number;
   /** Whether the target has caught up and was sent TimeoutNow. */
@@ -58,7 +58,6 @@ export interface RaftState<P extends Proposal = Proposal> {
   /** The shell's monotonic clock at the last step, or null if it provides none, which disables leases (R19). */
   nowMicros: number | null;
   electionElapsedTicks: number;
-  /** The current randomized timeout (see `drawElectionTimeout`). */
   electionTimeoutTicks: number;
   /** Ticks since the last message from the current term's leader, or Infinity if there was none (R4). */
   leaderHeardTicks: number;
@@ -68,11 +67,11 @@ export interface RaftState<P extends Proposal = Proposal> {
   quickCampaigns: number;
   heartbeatElapsedTicks: number;
 
-  /** Until this time the server supports no other leader, as it promised (R19) or may have before a restart (R8). */
+  /** Until this time, the server's lease promise forbids it to campaign or to vote for a new leader (R8, R19). */
   promisedUntilMicros: number;
   /** The leader that holds the promise, or null after a restart. */
   promisedTo: ServerId | null;
-  /** True until the first clock reading after a start, which renews a possibly forgotten promise (R8). */
+  /** True until the first clock reading, when the server assumes that it made a promise just before it started (R8). */
   promiseAtStart: boolean;
   /** Set when a transfer starts. The leader then has no lease for the rest of its term (R19). */
   leaseEnded: boolean;
@@ -102,8 +101,8 @@ export function restartElectionTimer(state: RaftState): void {
 /** Draws a new random election timeout without resetting the elapsed time. */
 export function drawElectionTimeout(state: RaftState): void {
   const { electionTimeoutTicks, priority } = state.options;
-  // A server with a low priority lets the others campaign first. So does a server without data, which would only
-  // transfer leadership again (R24, R26).
+  // A server with a low priority lets the others campaign first. So does a server without data, which would only pass
+  // leadership on if elected (R24, R26).
   const handicap = (PRIORITY_MAX - priority + (lacksData(state) ? 1 : 0)) * electionTimeoutTicks;
   // This spread makes split votes rare (thesis §9.3) and still elects a leader within two timeouts.
   const spread = Math.ceil(electionTimeoutTicks / 2);
@@ -130,7 +129,6 @@ export function heardLeader(state: RaftState, leader: ServerId): void {
   }
 }
 
-/** Updates `state.progress` to track exactly the members of the current configuration. */
 export function trackMembers(state: RaftState): void {
   const now = members(state.log.configuration);
   for (const id of state.progress.keys()) if (!now.includes(id)) state.progress.delete(id);

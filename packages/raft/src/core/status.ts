@@ -5,7 +5,6 @@ import { leastDataDurable, witnessCompactable } from "./witness.js";
 import { leaseEndMicros } from "./lease.js";
 import type { Configuration, LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** A leader's view of one member. */
 export interface ProgressStatus {
   readonly id: ServerId;
   readonly state: ProgressState;
@@ -15,7 +14,6 @@ export interface ProgressStatus {
   readonly inflightBytes: number;
   readonly inflightFull: boolean;
   readonly recentlyActive: boolean;
-  /** Ticks since the member's last response. */
   readonly heardTicksAgo: number;
   /** The index of the snapshot being sent, or 0. */
   readonly snapshotIndex: LogIndex;

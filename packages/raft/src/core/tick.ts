@@ -5,7 +5,6 @@ import { repeatReadRequest } from "./read-index.js";
 import { tickRound } from "./read-round.js";
 import type { RaftState } from "./state.js";
 
-/** Advances all timers by one tick of the shell's clock. */
 export function tick(state: RaftState): void {
   state.ticks += 1;
   state.leaderHeardTicks += 1;
@@ -14,7 +13,8 @@ export function tick(state: RaftState): void {
     return;
   }
   repeatReadRequest(state);
-  // Vote requests wait for the disk (R1), so the timer waits too. Otherwise a slow disk could use up the timeout.
+  // A candidate sends no vote requests until its term is synced (R1). The election timer is paused until then, so that
+  // a slow disk cannot use up the timeout.
   if (state.role === "candidate" && state.durableTerm !== state.currentTerm) return;
   state.electionElapsedTicks += 1;
   if (state.electionElapsedTicks >= state.electionTimeoutTicks) campaign(state);

@@ -45,10 +45,9 @@ export interface LeaseSettings {
   readonly marginPercent: number;
 }
 
-/** A member's name, addresses and kind. */
 export interface MemberEntry {
   readonly name: string;
-  /** Null until first contact with the node, which joins the configuration only then (R25). */
+  /** Null until the node is first contacted. A node joins the configuration only once its id is known (R25). */
   readonly id: ServerId | null;
   /** The address for other members, as `host:port`. */
   readonly peer: string;
@@ -60,8 +59,8 @@ export interface MemberEntry {
 }
 
 /**
- * The members' names and addresses. The directory is part of the configuration, so it is persisted and rolled back with
- * it (R21). The core never reads it.
+ * The members' names and addresses. The core never reads the directory, but keeps it in the configuration so that both
+ * are persisted and rolled back together (R21).
  */
 export interface MemberDirectory {
   readonly members: readonly MemberEntry[];
@@ -74,7 +73,7 @@ export interface Configuration {
   readonly voters: readonly ServerId[];
   /** The voters of the old configuration, while the configuration is joint. */
   readonly outgoing: readonly ServerId[];
-  /** Members that receive the log but have no vote. While joint, a demoted voter is also in `outgoing`. */
+  /** Members that receive the log but have no vote. In a joint configuration, a demoted voter is in `outgoing` too. */
   readonly learners: readonly ServerId[];
   /** The voters and learners that store only the log (R24). */
   readonly witnesses: readonly ServerId[];
@@ -86,7 +85,7 @@ export interface Configuration {
   readonly directory?: MemberDirectory | null;
 }
 
-/** The last entry covered by a snapshot or compaction (§5.1). Its index is 0 if the log starts at 1. */
+/** The last entry covered by a snapshot or compaction (§5.1). `index` is 0 if nothing has been compacted. */
 export interface LogBase {
   readonly index: LogIndex;
   readonly term: Term;

@@ -9,8 +9,8 @@ import type { LogIndex, ServerId } from "./types.js";
 
 /**
  * A witness leads only to bring a data member up to date, and transfers leadership to the first voter that catches up
- * (R24). A leader with a damaged store does the same (R26). A voter that failed to take over before may be damaged too,
- * so it is tried last.
+ * (R24). A leader with a damaged store does the same (R26). A voter that failed to take over before may also have a
+ * damaged store, so it is tried last.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
@@ -34,12 +34,12 @@ export function handOverFromWitness(state: RaftState): void {
 
 /**
  * Passes leadership on when the data members need entries that this witness has compacted or never had. Another witness
- * or a member with a damaged store may still have them, so each leads in turn. A turn lasts at least an election
- * timeout, since possibly none of them has the entries.
+ * or a member with a damaged store may still have those entries, so these servers take turns leading. A turn lasts at
+ * least an election timeout, so that leadership does not spin if no server has the entries.
  */
 function leaveToOtherWitness(state: RaftState): void {
   const { log, options, progress, ticks } = state;
-  // The leader never updates its own heardTick, so that is the tick at which it was elected.
+  // The leader never updates its own `heardTick`, which therefore still holds the tick of its election.
   const wonTick = progress.get(options.id)?.heardTick ?? ticks;
   if (ticks - wonTick < options.electionTimeoutTicks) return;
   const witnesses = heardVoters(state)

@@ -29,7 +29,7 @@ export interface SegmentUse {
   readonly seed: number;
   /** The number of bytes in use, including the header. */
   bytes: number;
-  /** Whether the segment's first batch has a successor, so damage in it cannot pass for a torn tail (W3). */
+  /** Whether a later batch follows the segment's first batch. If so, the first batch cannot be a torn tail (W3). */
   isFollowed: boolean;
   /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
@@ -50,9 +50,9 @@ export interface AppenderOptions {
 }
 
 /**
- * Writes batches at the tail of the log, atomically and in order. A batch is written only after the previous one is
- * synced, so a crash tears at most the last one (W3). The appends in a batch share one write and one sync, and survive
- * a crash together or not at all. After a failure, all further batches are rejected (W1).
+ * Writes batches at the tail of the log, atomically and in order. A batch is written only after the previous batch is
+ * synced, so a crash can tear only the last batch (W3). The appends in a batch share one write and one sync. After a
+ * failure, all further batches are rejected (W1).
  */
 export class WalAppender {
   readonly epoch: number;
@@ -65,7 +65,6 @@ export class WalAppender {
   #use: SegmentUse | null = null;
   #nextBatch: number;
   #lastSeq: number;
-  /** The callback of the batch in progress. */
   #done: Completion | null = null;
   #failed: Error | null = null;
   #batches = 0;
@@ -95,7 +94,7 @@ export class WalAppender {
 
   /**
    * Writes and syncs `appends` as one batch. An empty list writes a seal (W3). `done` is called when the batch is
-   * durable or has failed, in which case its state on disk is unknown. Calls must not overlap.
+   * durable or has failed. After a failure the batch may or may not be on disk. Calls must not overlap.
    */
   append(appends: readonly Append[], done: Completion): void {
     if (this.#failed !== null || this.#done !== null) {
@@ -166,7 +165,7 @@ export class WalAppender {
     return { segment, use, parts };
   }
 
-  /** Writes `parts`, which consist of `appends`, preceded in a new segment by the groups' state. */
+  /** Writes `parts`: the `appends`, preceded by the state of every group if this is a segment's first batch. */
   #write(
     segment: OpenSegment,
     use: SegmentUse,
@@ -200,11 +199,11 @@ export class WalAppender {
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
-          // If this is a segment's first batch, its predecessor is in the previous segment and may be the only one
-          // there.
+          // The previous batch now has a successor. It is in the previous segment if this batch starts a new one.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
-          // Waiting until half full leaves the disk enough time, and lets a small log stay in one segment.
+          // The next segment is prepared when this one is half full. That is early enough, and a small log never needs
+          // it.
           if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
         }
         this.#finish(syncError);
@@ -212,7 +211,7 @@ export class WalAppender {
     });
   }
 
-  /** Updates the groups' state. The appends were preceded by `controlParts` parts of two records each. */
+  /** Updates each group's state. In the batch, the copied state of `controlParts` groups precedes the appends. */
   #note(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
     let record = controlParts * CONTROL_RECORDS;
     for (const append of appends) {

@@ -25,9 +25,9 @@ export class Damage {
   readonly offset: number;
   readonly expected: string;
   readonly found: string;
-  /** All checksums match but this version cannot read the batch, so it cannot be a torn tail (W3). */
+  /** Whether all checksums match. If so, the batch is not a torn tail, but this version cannot read it (W3). */
   readonly isWhole: boolean;
-  /** The file ends inside the batch. Segments are preallocated (W4), so a crash cannot cause this. */
+  /** Whether the file ends inside the batch. Segments are preallocated (W4), so a crash cannot cause this. */
   readonly isCutShort: boolean;
   constructor(
     offset: number,
@@ -63,7 +63,7 @@ export interface BatchOrigin {
   readonly available: number;
 }
 
-/** Parses and sanity-checks a batch header. Its fields are verified only by the checksum in `decodeBatch`. */
+/** Parses a batch header and rejects implausible values. The checksum is verified later, by `decodeBatch`. */
 export function readBatchHeader(bytes: Buffer, origin: BatchOrigin): BatchHeader | Damage {
   if (bytes.length < BATCH_HEADER_BYTES)
     return new Damage(0, "a batch header", `${bytes.length} bytes to the end of the file`, {
@@ -104,10 +104,7 @@ interface RawRecord {
   readonly to: number;
 }
 
-/**
- * Verifies and decodes a batch. `bytes` must be exactly `header.length` long, and the returned frames refer to it. Any
- * damage invalidates the whole batch.
- */
+/** Verifies and decodes a batch. `bytes` must be `header.length` long, and the returned frames refer to it. */
 export function decodeBatch(bytes: Buffer, header: BatchHeader, seed: number): LogRecord[] | Damage {
   const raw = splitRecords(bytes, header.records);
   if (raw instanceof Damage) return raw;

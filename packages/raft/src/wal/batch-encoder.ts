@@ -36,7 +36,6 @@ export function recordBytes(control: readonly Buffer[], entries: readonly Frame[
   return bytes;
 }
 
-/** Returns the on-disk size of a batch made of `parts`. */
 export function batchBytes(parts: readonly BatchPart[]): number {
   let bytes = BATCH_HEADER_BYTES;
   for (const part of parts) bytes += part.bytes;
@@ -95,8 +94,8 @@ export class BatchEncoder {
   }
 
   /**
-   * Adds the frames from `at` on that are adjacent in memory as one piece, and returns the position of the next frame.
-   * Entries that arrived in one message or were encoded together are adjacent.
+   * Adds `frames[at]` and the frames that directly follow it in memory as one piece. Returns the position of the next
+   * frame. Frames are adjacent in memory if they arrived in one message or were encoded together.
    */
   #addRun(frames: readonly Frame[], at: number): number {
     const first = frames[at];

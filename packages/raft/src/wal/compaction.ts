@@ -10,7 +10,7 @@ export interface CompactionOptions {
   readonly dir: string;
   /** Ordered by number. Shared with the appender, which adds segments while compaction removes them. */
   readonly segments: SegmentUse[];
-  /** The files waiting to be recycled. Shared with the appender, which consumes them. */
+  /** The files waiting to be recycled. Shared with the appender, which takes them for new segments. */
   readonly spares: string[];
   readonly groups: ReadonlyMap<GroupId, WrittenGroup>;
   readonly onEvent: WalEventHandler;
@@ -29,9 +29,9 @@ export interface Pin {
 }
 
 /**
- * Deletes whole segments that no group needs any more (W5). A group needs all segments from the one that holds its
- * first entry above the durable base. Its term, vote, base and configuration pin no old segment, because every segment
- * starts with a copy of them (W10).
+ * Deletes whole segments that no group needs any more (W5). A group needs the segment that holds its first entry above
+ * the durable base, and all later segments. A group's term, vote, base and configuration never keep an old segment
+ * alive, because every segment starts with a copy of that state (W10).
  */
 export class Compaction {
   readonly #options: CompactionOptions;
@@ -43,7 +43,8 @@ export class Compaction {
 
   pin(): Pin {
     const { groups, segments } = this.#options;
-    // The state copied into a segment's first batch counts only once another batch follows it.
+    // A segment's copy of the groups' state is safe only once another batch follows it. Until then, recovery could
+    // discard the copy as a torn tail, so the previous segment is still needed.
     const last = segments.findLast((segment) => segment.isFollowed);
     let pin: Pin = { segment: last?.number ?? 0, group: null };
     for (const group of groups.values()) {
@@ -64,7 +65,6 @@ export class Compaction {
     return run;
   }
 
-  /** Resolves when no deletion is in progress. */
   async idle(): Promise<void> {
     await this.#running;
   }

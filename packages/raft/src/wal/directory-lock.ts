@@ -4,8 +4,8 @@ import { WalLockedError } from "./errors.js";
 import type { DirectoryLock } from "./file-system.js";
 
 /**
- * Takes a kernel lock on `<dir>/LOCK` (W6). The lock is released when the process dies, even by kill -9, but not when
- * it is merely paused. The pid in the file only serves the error message, so a stale pid blocks nobody.
+ * Takes a kernel lock on `<dir>/LOCK` (W6). The kernel releases the lock when the process dies, even by kill -9, but
+ * not while the process is paused. The pid in the file is only for the error message, so a stale pid is harmless.
  * @throws {WalLockedError} if the lock is already held, in this process or another.
  */
 export async function lockDirectory(dir: string): Promise<DirectoryLock> {

@@ -5,7 +5,6 @@ export abstract class WalError extends Error {
   abstract readonly code: string;
 }
 
-/** An option has an invalid value. */
 export class WalOptionError extends WalError {
   override readonly name = "WalOptionError";
   readonly code = "WAL_OPTION";
@@ -64,7 +63,7 @@ export class LogCorruptError extends WalCorruptError {
   }
 }
 
-/** A segment has an older epoch than its predecessor (W6). It was copied in, or two writers ran at once. */
+/** A segment has an older epoch than its predecessor (W6). Either a file was copied in or two writers ran at once. */
 export class WalEpochError extends WalError {
   override readonly name = "WalEpochError";
   readonly code = "WAL_EPOCH";
@@ -109,7 +108,6 @@ export class WalClosedError extends WalError {
   }
 }
 
-/** The operation needs the memtable, but the log was opened without one. */
 export class MemtableDisabledError extends WalError {
   override readonly name = "MemtableDisabledError";
   readonly code = "MEMTABLE_DISABLED";

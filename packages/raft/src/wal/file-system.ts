@@ -3,7 +3,7 @@ export type Completion = (error: Error | null) => void;
 
 /**
  * `create` creates or truncates the file. With `synced`, `writev` also syncs if the platform supports that. The caller
- * must still call `datasync`, which is then a no-op.
+ * must still call `datasync`, which does nothing on such a platform.
  */
 export type FileAccess = "read" | "write" | "create" | "synced";
 
@@ -38,10 +38,7 @@ export interface DirectoryLock {
   release(): Promise<void>;
 }
 
-/**
- * The log's interface to the operating system. Tests substitute a disk that loses unsynced data. Paths are joined with
- * "/".
- */
+/** The log's interface to the operating system. Tests substitute a disk that loses unsynced data. */
 export interface FileSystem {
   open(path: string, access: FileAccess): Promise<LogFile>;
   /** Creates a hard link. Fails with EEXIST if `newPath` exists (W4). */
@@ -98,7 +95,6 @@ function dropFront(buffers: readonly Buffer[], bytes: number): Buffer[] {
   return rest;
 }
 
-/** The promise version of `writeFully`, for use outside the hot path. */
 export function writeAll(file: LogFile, buffers: readonly Buffer[], position: number): Promise<void> {
   return new Promise((resolve, reject) => {
     writeFully(file, buffers, position, (error) => (error === null ? resolve() : reject(error)));

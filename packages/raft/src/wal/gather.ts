@@ -1,11 +1,9 @@
 const ARENA_BYTES = 256 * 1024;
 
-/**
- * Up to this size, copying a piece is cheaper than another `writev` element (docs/internals/decisions/0003-log-io.md).
- */
+/** Up to this size, a copy is cheaper than one more `writev` buffer (docs/internals/decisions/0003-log-io.md). */
 export const COPY_BYTES_MAX = 1024;
 
-/** Collects the buffers of one `writev`. Small pieces are copied into a reusable arena, and large ones are not. */
+/** Collects the buffers of one `writev`. Small pieces are copied into a reusable arena. Large pieces are not copied. */
 export class Gather {
   readonly #first = Buffer.allocUnsafeSlow(ARENA_BYTES);
   #arena = this.#first;

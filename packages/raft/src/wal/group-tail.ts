@@ -9,7 +9,7 @@ import type { TermRuns } from "./term-runs.js";
 import type { LogBatch } from "./types.js";
 
 const NO_ENTRIES = logIndex(0);
-/** Leaves half of the largest batch for the state of all groups, which a segment's first batch also carries. */
+/** An append may fill only half a batch, because a segment's first batch also carries the state of all groups. */
 const APPEND_BYTES_MAX = BATCH_BYTES_MAX / 2;
 
 /** The pending append `seq` replaces the entries from `from` on, so their copies on disk are stale. */
@@ -18,10 +18,7 @@ interface Overwrite {
   readonly from: LogIndex;
 }
 
-/**
- * One group's log including appends that are not written yet. It validates each new append and tracks which entries can
- * be read from disk.
- */
+/** One group's log, including queued appends. Validates each append and tracks which entries are readable on disk. */
 export class GroupTail {
   readonly group: GroupId;
   readonly memtable: GroupMemtable | null;
@@ -67,8 +64,8 @@ export class GroupTail {
   }
 
   /**
-   * Validates the group's next batch and encodes its control records. A new base keeps the entries above it if the log
-   * contains its index and term, and otherwise replaces the whole log (R23).
+   * Validates the group's next batch and encodes its control records. If the log contains the index and term of a new
+   * base, the entries above that base are kept. Otherwise the base replaces the whole log (R23).
    * @throws {InvariantViolation} if the entries leave a gap or the base moves back. Nothing is changed then.
    */
   accept(batch: LogBatch, seq: number): Append {
@@ -95,7 +92,7 @@ export class GroupTail {
     this.memtable?.evict(this.#stable);
   }
 
-  /** Whether the log contains the index and term of `base`, as an entry or as its own base. */
+  /** Whether the index and term of `base` match an entry of the log or the log's current base. */
   holds(base: LogBase): boolean {
     const held = base.index === this.baseIndex ? (this.#base?.term ?? base.term) : this.#runs.at(base.index);
     return base.index <= this.#lastIndex && held === base.term;

@@ -25,12 +25,11 @@ export interface InspectedRecord {
   /** The term of an entry or base, or the current term of a hard state. */
   readonly term: Term | null;
   readonly type: "command" | "noop" | "configuration" | "hardState" | "base" | "seal";
-  /** An entry's own checksum. For other records, the checksum of their batch. */
+  /** The checksum of the entry or, for any other record, of the batch that contains it. */
   readonly checksum: number;
 }
 
 export interface InspectOptions {
-  /** The directory that holds the segments. */
   readonly dir: string;
   /** Called and awaited for each batch whose position is at least `from`, in order. */
   readonly onRecords?: (records: readonly InspectedRecord[]) => void | Promise<void>;
@@ -40,7 +39,6 @@ export interface InspectOptions {
   readonly fileSystem?: FileSystem;
 }
 
-/** The summary of a valid log. */
 export interface Inspection {
   readonly segments: number;
   readonly bytes: number;

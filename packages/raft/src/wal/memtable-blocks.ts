@@ -1,5 +1,5 @@
 const BLOCK_BYTES_MAX = 512 * 1024;
-/** Extra blocks to keep, since the first and last are partly filled and unsynced entries cannot be evicted. */
+/** Spare capacity, in blocks. The first and last block are only partly used, and unsynced entries cannot be evicted. */
 const EXTRA_BLOCKS = 4;
 /** The memtable is divided into this many blocks, or more if they would exceed `BLOCK_BYTES_MAX`. */
 const BLOCKS_MIN = 8;
@@ -12,9 +12,9 @@ export interface Block {
 }
 
 /**
- * A pool of equally sized blocks that hold the memtable's entries. An oversized entry gets its own block. Keeping the
- * entries' original buffers instead would promote them to V8's old space, where every 64 MiB triggers a full garbage
- * collection, every few seconds under load.
+ * A pool of equally sized blocks that hold the memtable's entries. An oversized entry gets its own block. If the
+ * memtable kept the entries' original buffers, V8 would promote them to its old space. Every 64 MiB of such buffers
+ * triggers a full garbage collection, which under load would mean one every few seconds.
  *
  * Released blocks are overwritten, so references to them must not escape the memtable.
  */
@@ -26,7 +26,7 @@ export class MemtableBlocks {
   #blocks = 0;
   #filling: Block = { bytes: Buffer.alloc(0), used: 0, runs: 0 };
 
-  /** `bytesMax` is the memtable's normal size. Blocks beyond that are freed instead of pooled. */
+  /** `bytesMax` is the memtable's size limit. Released blocks are pooled up to about that size, and freed beyond it. */
   constructor(bytesMax: number) {
     this.#blockBytes = Math.min(Math.max(1, Math.ceil(bytesMax / BLOCKS_MIN)), BLOCK_BYTES_MAX);
     this.#blocksMax = Math.ceil(bytesMax / this.#blockBytes) + EXTRA_BLOCKS;

@@ -17,12 +17,12 @@ interface Run {
 }
 
 /**
- * Caches one group's recent entries for replication and apply. The size is bounded: the oldest entries are evicted
+ * Caches one group's recent entries for replication and apply. The size is bounded. The oldest entries are evicted
  * first, but never before they can be read from disk.
  *
- * Entries are copied into pooled blocks and copied out on reads, at about 30 ns each, so their original buffers can be
- * freed as soon as they are written. They are tracked in runs, because an object per entry would mean some 25,000
- * objects that live just long enough to be promoted to V8's old space.
+ * Entries are copied into pooled blocks, so their original buffers can be freed as soon as they are written. A read
+ * copies them out again, at about 30 ns per entry. Entries are tracked in runs, because an object per entry would mean
+ * some 25,000 objects that live just long enough to be promoted to V8's old space.
  */
 export class GroupMemtable {
   readonly #bytesMax: number;
@@ -37,7 +37,6 @@ export class GroupMemtable {
   #latest: readonly Frame[] = [];
   #latestFrom = 0;
 
-  /** `nextIndex` is the index of the first entry to be added. */
   constructor(bytesMax: number, nextIndex: number) {
     this.#bytesMax = bytesMax;
     this.#blocks = new MemtableBlocks(bytesMax);
@@ -82,7 +81,6 @@ export class GroupMemtable {
     this.#latestFrom = first.index;
   }
 
-  /** Drops the entries at and above `from`. */
   truncate(from: number): void {
     if (from >= this.#nextIndex) return;
     this.#latest = [];
@@ -98,7 +96,6 @@ export class GroupMemtable {
     this.#nextIndex = Math.max(from, this.#firstIndex);
   }
 
-  /** Drops all entries and continues at `nextIndex`. */
   restart(nextIndex: number): void {
     for (let at = this.#head; at < this.#runs.length; at += 1)
       this.#blocks.release((this.#runs[at] as Run).block);
@@ -128,14 +125,14 @@ export class GroupMemtable {
     this.#compact();
   }
 
-  /** Evicts the oldest runs until the rest fits, but only runs below `stable`, which can be read from disk. */
+  /** Evicts the oldest runs until the rest fits. Entries from `stable` on stay, since they are not yet on disk. */
   evict(stable: LogIndex): void {
     while (this.#bytes > this.#bytesMax && (this.#runs[this.#head]?.to ?? Infinity) <= stable)
       this.#dropFirst();
     this.#compact();
   }
 
-  /** Returns [from, to), cut to `bytesMax` but at least one entry. Returns null unless all of it is cached. */
+  /** Returns as many of the entries [from, to) as fit in `bytesMax`, at least one. Null unless all are cached. */
   get(from: LogIndex, to: LogIndex, bytesMax: number): Frame[] | null {
     if (from < this.#firstIndex || to > this.#nextIndex || from >= to) return null;
     const latestFrom = this.#latest.length === 0 ? Infinity : this.#latestFrom;
@@ -153,7 +150,7 @@ export class GroupMemtable {
     return frames;
   }
 
-  /** Copies the adjacent frames from `begin` up to index `to` and offset `end`, extending the last run if possible. */
+  /** Copies adjacent frames into a block. They start with `begin` and end before index `to`, at offset `end`. */
   #copy(begin: Frame, to: number, end: number): void {
     const bytes = end - begin.start;
     const block = this.#blocks.copy(begin.source, begin.start, end);
@@ -199,7 +196,6 @@ export class GroupMemtable {
     return frames;
   }
 
-  /** Returns the position in #runs of the run that contains `index`. */
   #runWith(index: number): number {
     let low = this.#head;
     let high = this.#runs.length - 1;

@@ -26,8 +26,8 @@ const truncateFile = promisify(ftruncate);
 const statFile = promisify(fstat);
 
 /**
- * On Linux, O_DSYNC writes and syncs a batch in one thread pool round trip instead of two. On macOS it would not flush
- * the drive's cache, while libuv's `fdatasync` does (docs/internals/decisions/0003-log-io.md).
+ * On Linux, O_DSYNC writes and syncs a batch in one thread pool round trip instead of two. On macOS, O_DSYNC does not
+ * flush the drive's cache, so libuv's `fdatasync` is used there (docs/internals/decisions/0003-log-io.md).
  */
 const SYNC_WRITES = process.platform === "linux" ? constants.O_DSYNC : 0;
 
@@ -38,7 +38,7 @@ const FLAGS: Readonly<Record<FileAccess, number>> = {
   synced: constants.O_RDWR | SYNC_WRITES,
 };
 
-/** Linux's IOV_MAX. libuv would split a longer list into several calls and hide errors after the first. */
+/** Linux's IOV_MAX. libuv would split a longer list into several calls and report only an error of the first call. */
 const PIECES_MAX = 1_024;
 
 /** An O_DSYNC write was short. */
@@ -72,8 +72,8 @@ class NodeFile implements LogFile {
     }
     const bytes = bytesOf(pieces);
     writev(this.#fd, pieces, position, (error, written) => {
-      // On a preallocated file, Linux writes everything or fails. A short write means that libuv continued after a
-      // partial write and hid the error. That may have been a failed sync, which must not be retried (W1).
+      // On a preallocated file, Linux writes everything or fails. A short write therefore means that libuv hid an error
+      // after a partial write. The hidden error may have been a failed sync, which must not be retried (W1).
       const failed = error ?? (written < bytes ? new PartlySyncedError(written, bytes) : null);
       done(failed, written);
     });
@@ -118,10 +118,11 @@ class NodeFile implements LogFile {
 
   hold(): void {
     try {
-      // This fails only while the writer is recycling the file, which is already unlinked by then.
+      // `tryLock` returns false only if the writer is already recycling the file. The file has then lost its segment
+      // name, which the reader notices when it lists the directory again.
       tryLock(this.#fd, { shared: true });
     } catch {
-      // No writer can run on a file system without locks (W6), so there is nothing to guard against.
+      // The file system does not support locks. No writer can run on it (W6), so the file cannot be recycled.
     }
   }
 

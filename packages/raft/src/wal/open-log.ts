@@ -13,8 +13,8 @@ export interface OpenedLog {
 }
 
 /**
- * Opens the log in a locked directory. It recovers the contents, makes them durable, and claims the next epoch with a
- * new segment that holds every group's state. All recovered data is then followed by a valid batch, so later corruption
+ * Opens the log in a locked directory. Recovers the contents, makes them durable, and claims the next epoch by starting
+ * a new segment with every group's state. That first batch follows all recovered data, so later corruption of that data
  * cannot be mistaken for a torn tail (W3, W6, W10, W11).
  */
 export async function openLog(options: Required<LogWriterOptions>): Promise<OpenedLog> {

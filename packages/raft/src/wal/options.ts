@@ -12,7 +12,7 @@ export interface LogWriterOptions {
   readonly segmentBytes?: number;
   /** The idle time after which an empty batch seals the log (W3). From 1 to 60,000. Default 100. */
   readonly sealAfterMs?: number;
-  /** Whether to cache recent entries in memory. Default true. False is called WAL-only mode. */
+  /** Whether to cache recent entries in memory. Default true. Without the cache, the log is in "WAL-only mode". */
   readonly enableMemtable?: boolean;
   /** The size limit of each group's memtable. Default 64 MiB. */
   readonly memtableBytes?: number;

@@ -1,6 +1,6 @@
 import type { LogIndex } from "../core/types.js";
 
-/** The initial distance between marks, which bounds how much a read skips before its first entry. */
+/** The initial distance between marks. A read scans at most about this far before it reaches its first entry. */
 const STRIDE_BYTES_MIN = 64 * 1024;
 const MARKS_MAX = 16_384;
 
@@ -14,17 +14,16 @@ export interface RecordLocation {
 /** The entries from `index` on are stored in this record and the following ones. */
 export interface Mark extends RecordLocation {
   readonly index: LogIndex;
-  /** Set where entries were overwritten or the log restarted. A scan from an earlier mark must jump here. */
+  /** Set where entries were overwritten or the log restarted. A scan must jump to this mark to skip stale entries. */
   readonly boundary: boolean;
 }
 
 /**
- * A sparse index from one group's entries to their location on disk. It has a mark every 64 KiB and a boundary mark at
- * each overwrite, and reads scan forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds
- * the memory. Boundaries are never dropped, but there is at most one per leader change above the base.
+ * A sparse index from one group's entries to their location on disk. There is a mark every 64 KiB and a boundary mark
+ * at each overwrite, and reads scan forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds
+ * the memory. Boundary marks are never dropped, but each leader change above the base adds at most one.
  *
- * For an index between two marks, the first entry with that index after the earlier mark is the current one. A later
- * overwrite would have added a boundary.
+ * The first copy of an entry that a scan finds is the current copy, because an overwrite would have added a mark.
  */
 export class Positions {
   #marks: Mark[] = [];
@@ -35,10 +34,7 @@ export class Positions {
     return this.#marks[0]?.segment ?? null;
   }
 
-  /**
-   * Returns the index of the first mark that is at most `bytesMax` from the end of the log, or null. `bytesToEnd`
-   * gives a mark's distance from the end.
-   */
+  /** Returns the entry index of the first mark within `bytesMax` of the end of the log, or null. */
   firstWithin(bytesMax: number, bytesToEnd: (mark: RecordLocation) => number): LogIndex | null {
     let low = 0;
     let high = this.#marks.length;
@@ -62,7 +58,6 @@ export class Positions {
     if (this.#marks.length > MARKS_MAX) this.#thin();
   }
 
-  /** Drops the marks at and above `from`. */
   truncate(from: LogIndex): void {
     while ((this.#marks.at(-1)?.index ?? 0) >= from) this.#marks.pop();
   }
@@ -79,7 +74,7 @@ export class Positions {
     this.#strideBytes = STRIDE_BYTES_MIN;
   }
 
-  /** Returns the marks needed to read the entries [from, to). The first one is at or below `from`. */
+  /** Returns the marks needed to read the entries [from, to). The first mark is at or below `from`. */
   covering(from: LogIndex, to: LogIndex): Mark[] {
     let low = 0;
     let high = this.#marks.length - 1;
@@ -98,8 +93,8 @@ export class Positions {
   }
 
   /**
-   * Thins by distance. Repeatedly dropping every other mark would leave the oldest ones hundreds of MiB apart, and a
-   * lagging follower would have to scan that much per append.
+   * Doubles the spacing between marks. Simply dropping every other mark each time would leave the oldest marks hundreds
+   * of MiB apart, and the leader would scan that much for each append to a lagging follower.
    */
   #thin(): void {
     this.#strideBytes *= 2;
@@ -108,7 +103,7 @@ export class Positions {
       const before = kept.at(-1);
       if (mark.boundary || before === undefined || !this.#isNear(before, mark)) kept.push(mark);
     }
-    // Every segment keeps a mark, so with very many segments, thinning by distance is not enough.
+    // Spacing leaves at least one mark per segment. If that is still too many, every other mark is dropped.
     const isEnough = kept.length <= MARKS_MAX / 2;
     this.#marks = isEnough ? kept : kept.filter((mark, at) => mark.boundary || at % 2 === 0);
   }

@@ -28,7 +28,7 @@ export class EntryReader {
   readonly #fileSystem: FileSystem;
   /** Ordered by number and shared with the appender. */
   readonly #segments: readonly SegmentUse[];
-  /** Caches the last read, which a lagging follower consumes in several messages. Durable bytes never change. */
+  /** The last bytes read from disk. A lagging follower needs them for several messages, and they never change. */
   #last: { readonly segment: number; readonly read: ReadBytes } | null = null;
 
   constructor(fileSystem: FileSystem, segments: readonly SegmentUse[]) {
@@ -37,13 +37,13 @@ export class EntryReader {
   }
 
   /**
-   * Returns the entries [from, to), verified by checksum (W2) and cut to `bytesMax`, but at least one entry.
-   * @throws {LogCorruptError} if the data on disk is corrupt.
+   * Returns as many of the entries [from, to) as fit in `bytesMax`, but at least one.
+   * @throws {LogCorruptError} if the data on disk is corrupt (W2).
    */
   async read(positions: Positions, request: EntryRequest): Promise<Frame[]> {
     const walk = new EntryWalk(request);
     const marks = positions.covering(request.from, request.to);
-    // The scan must jump at each boundary. It passes all other marks on its way.
+    // The scan restarts at each boundary mark, to skip overwritten entries. It needs no other mark but the first.
     const legs = marks.filter((mark, at) => at === 0 || mark.boundary);
     for (let at = 0; at < legs.length && !walk.full; at += 1) {
       const leg = legs[at];

@@ -46,7 +46,7 @@ export const ENTRIES = 1;
 export const HARD_STATE = 2;
 export const BASE = 3;
 
-/** A batch's checksum covers only each frame's length and checksum. */
+/** The bytes at the start of each frame that the batch's checksum covers: the frame's length and its own checksum. */
 export const FRAME_CHECKED_BYTES = 8;
 
 export type LogRecord =
@@ -76,7 +76,6 @@ export function writeRecordHeader(target: Buffer, offset: number, header: Record
   target.writeUInt32LE(header.count, offset + 12);
 }
 
-/** Encodes a complete record, including its header. */
 export function encodeHardState(group: GroupId, hardState: HardState): Buffer {
   const voted = hardState.votedFor === null ? null : Buffer.from(hardState.votedFor, "utf8");
   const record = allocateRecord(HARD_STATE, group, 9 + (voted?.length ?? 0));
@@ -93,7 +92,6 @@ export function decodeHardState(body: Buffer): HardState {
   };
 }
 
-/** Encodes a complete record, including its header. */
 export function encodeBase(group: GroupId, base: LogBase, lastIndex: LogIndex): Buffer {
   const configuration = Buffer.from(JSON.stringify(base.configuration), "utf8");
   const record = allocateRecord(BASE, group, 24 + configuration.length);

@@ -38,7 +38,6 @@ export interface LastBatch {
 }
 
 export interface Recovery {
-  /** Ordered by number. */
   readonly segments: readonly FoundSegment[];
   readonly temporaries: readonly string[];
   readonly groups: ReadonlyMap<GroupId, RecoveredLog>;
@@ -89,7 +88,6 @@ interface TrailingGarbage {
   readonly step: Exclude<CursorStep, { kind: "batch" }>;
 }
 
-/** A batch that has passed all checks. */
 export interface ReadBatch extends Omit<Extract<CursorStep, { kind: "batch" }>, "kind"> {
   readonly path: string;
 }
@@ -105,7 +103,7 @@ export class RecoveryRun {
   #lastSeq = 0;
   #newestEpoch = 0;
   readonly #dir: string;
-  /** If null, no frames are retained, so the read buffer can be reused. */
+  /** Without this callback nothing retains the frames, so the read buffer can be reused. */
   readonly #onBatch: ((batch: ReadBatch) => void | Promise<void>) | null;
 
   constructor(dir: string, onBatch: ((batch: ReadBatch) => void | Promise<void>) | null = null) {
@@ -141,7 +139,8 @@ export class RecoveryRun {
     const { offset, header, records } = step;
     const torn = this.#garbage[0];
     if (torn !== undefined) {
-      // A torn tail is durably truncated before anything else is written (W3), so this must be corruption.
+      // Recovery truncates a torn tail before any new batch is written (W3). Garbage before a valid batch is
+      // corruption.
       throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
     }
     const expected = this.#lastBatchNumber + 1;

@@ -23,8 +23,8 @@ export async function repair(
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
   for (const segment of recovery.segments) {
-    // An earlier recovery may have been killed between truncating a file and syncing it. `rewrite` synced the last
-    // batch's file, and files without a batch are synced here.
+    // A segment without batches is synced even if it needs no truncation, because an earlier recovery may have been
+    // killed between truncating and syncing it. `rewrite` covers the same case for the segment with the last batch.
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }

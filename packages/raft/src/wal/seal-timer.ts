@@ -1,6 +1,6 @@
 import type { LogClock } from "./clock.js";
 
-/** Calls `onIdle` after `idleMs` without a write. It re-arms when it fires, instead of on every write. */
+/** Calls `onIdle` after `idleMs` without a write. To keep writes cheap, the timer is re-armed only when it fires. */
 export class SealTimer {
   readonly #clock: LogClock;
   readonly #idleMs: number;
@@ -14,7 +14,6 @@ export class SealTimer {
     this.#onIdle = onIdle;
   }
 
-  /** Records a write that needs sealing. */
   written(): void {
     this.#writtenAt = this.#clock.now();
     this.#cancel ??= this.#clock.after(this.#idleMs, () => this.#fired());

@@ -11,7 +11,6 @@ const NOTHING_READ: ReadBytes = { offset: 0, bytes: Buffer.alloc(0) };
 const ZEROS = Buffer.alloc(CHUNK_BYTES);
 const ZERO_HEADER = ZEROS.subarray(0, BATCH_HEADER_BYTES);
 
-/** A range of a file that has been read into memory. */
 export interface ReadBytes {
   readonly offset: number;
   readonly bytes: Buffer;
@@ -62,14 +61,13 @@ export type CursorStep =
       readonly offset: number;
       readonly header: BatchHeader;
       readonly records: LogRecord[];
-      /** The encoded batch. */
       readonly bytes: Buffer;
     }
   /** No batch starts here: there are only zeros, or the file ends. */
   | { readonly kind: "end"; readonly offset: number }
   | { readonly kind: "damage"; readonly offset: number; readonly damage: Damage };
 
-/** Reads one segment batch by batch. It reports damage, and leaves interpreting it to recovery. */
+/** Reads one segment batch by batch. The caller decides whether damage is a torn tail or corruption. */
 export class SegmentCursor {
   readonly #window: FileWindow;
   readonly #segment: SegmentHeader;
@@ -107,11 +105,11 @@ export class SegmentCursor {
 
   /**
    * Scans the rest of the file. Reports whether anything was written there, and the offset of the first valid batch, if
-   * any. It tries every aligned offset, because a damaged length field cannot be followed (W3).
+   * any. Every aligned offset is tried, because the length in a damaged batch cannot be trusted (W3).
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
     const { isRecycled } = this.#segment;
-    // In a recycled file, the bytes after the end mark may be old contents (W13).
+    // A recycled file still holds old data (W13), so the tail counts as written only if the end mark is missing.
     let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);
@@ -123,7 +121,7 @@ export class SegmentCursor {
         if ((offset + at) % BATCH_ALIGNMENT_BYTES !== 0) continue;
         if ((await this.#batchAt(offset + at)).kind === "batch")
           return { written: true, batchAt: offset + at };
-        // Trying that offset may have moved the window.
+        // `#batchAt` may have moved the window, so the chunk is read again.
         chunk = await this.#window.read(offset, CHUNK_BYTES);
       }
     }

@@ -7,7 +7,6 @@ export interface PreparerOptions {
   readonly dir: string;
   readonly epoch: number;
   readonly segmentBytes: number;
-  /** The number of the first segment to prepare. */
   readonly nextNumber: number;
 }
 
@@ -27,7 +26,6 @@ export class SegmentPreparer {
     this.#nextNumber = options.nextNumber;
   }
 
-  /** Starts preparing a segment, unless one is already prepared or in progress. */
   prepare(): Promise<Prepared> {
     this.#prepared ??= this.#make();
     return this.#prepared;
@@ -38,7 +36,7 @@ export class SegmentPreparer {
     let prepared = await this.prepare();
     this.#prepared = null;
     if ("error" in prepared && (isOutOfFiles(prepared.error) || isOutOfSpace(prepared.error))) {
-      // The failure may be hours old. The new attempt uses a new file, so no failed write is retried (W1).
+      // The shortage may be hours old, so try again. The attempt uses a new file, so no failed write is retried (W1).
       prepared = await this.prepare();
       this.#prepared = null;
     }

@@ -40,7 +40,7 @@ export interface SegmentHeader {
   readonly epoch: number;
   /** The initial value of every batch checksum in this segment, derived from the segment's identity (W2). */
   readonly seed: number;
-  /** Whether the file was an older segment, whose stale bytes follow the end mark (W13). */
+  /** Whether the file was reused from an older segment. If so, stale bytes follow the end mark (W13). */
   readonly isRecycled: boolean;
 }
 
@@ -90,7 +90,7 @@ function encodeSegmentHeader(number: number, epoch: number, format: number): Buf
 }
 
 /**
- * Parses a segment header. A segment is named only once its header is durable, so a bad one is never torn (W4).
+ * Parses a segment header. A file gets its final name only after its header is synced, so no crash can tear it (W4).
  * @throws {WalCorruptError} if the header is corrupt or does not match `number`, the number in the file name.
  * @throws {WalFormatError} if a newer version wrote it.
  */
@@ -121,8 +121,8 @@ export interface SegmentPlan {
 }
 
 /**
- * Creates a segment. The file is filled and synced under a temporary name and then durably given its real name (W4), so
- * afterwards a batch needs only its own sync to be durable.
+ * Creates a segment. The file is filled and synced under a temporary name, and then durably given its real name (W4).
+ * Writing a batch later changes no metadata, so syncing the batch's data is enough.
  */
 export async function createSegment(
   fileSystem: FileSystem,
@@ -146,8 +146,8 @@ export async function createSegment(
 }
 
 /**
- * Turns the file `spare`, which must have the planned size, into a segment with a new header and an end mark (W4, W13).
- * If an inspection is still reading the file, deletes it instead and returns null.
+ * Reuses the file `spare` as a new segment by writing a new header and an end mark (W4, W13). The file must have the
+ * planned size. If `inspectLog` is still reading the file, the file is deleted instead and the result is null.
  */
 export async function recycleSegment(
   fileSystem: FileSystem,
@@ -163,7 +163,8 @@ export async function recycleSegment(
       return null;
     }
     await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
-    // Zero the last bytes too. If a crash tore off an end mark there, stale bytes would look like a truncated batch.
+    // A crash can lose an end mark that falls in the file's last bytes. Stale data there would look like a truncated
+    // batch, so those bytes are zeroed too.
     await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
     await prepared.sync();
   } finally {

@@ -36,14 +36,14 @@ export class ShapeBuilder {
       this.#to += 1;
       if (frame.kind === "configuration") this.#configurations.push(copyOf(frame));
     }
-    // Exact sizes are needed only for a leader's entries of its own term, which recovered entries never are (R14).
+    // Exact sizes are needed only for entries of a leader's current term (R14). Recovered entries are always older.
     this.#sizes.settle(this.#to - 1);
   }
 
   /** `lastIndex` is the log's last index once the base is set. */
   setBase(base: LogBase, lastIndex: LogIndex): void {
     if (lastIndex <= base.index) this.#restart(base.index + 1);
-    // These entries were in segments that have been deleted. A later base record covers them (W5).
+    // The entries up to `lastIndex` were in segments that have been deleted. A later base record covers them (W5).
     else if (lastIndex >= this.#to) this.#restart(lastIndex + 1);
     else {
       this.#truncate(logIndex(lastIndex + 1));
@@ -76,7 +76,6 @@ export class ShapeBuilder {
     this.#configurations = this.#configurations.filter((frame) => frame.index > index);
   }
 
-  /** Drops all entries and continues at `from`. */
   #restart(from: number): void {
     this.runs.clear();
     this.#sizes = new EntrySizes(from);

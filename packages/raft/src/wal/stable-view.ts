@@ -3,10 +3,10 @@ import { FileWindow, SegmentCursor } from "./segment-cursor.js";
 import { readSegmentHeader, SEGMENT_HEADER_BYTES, segmentName, segmentNumber } from "./segment.js";
 import { setTimeout } from "../timers.js";
 
-/** How often, and at what interval, an incomplete tail is reread before it is accepted as final. */
+/** An incomplete tail is reread at most this many times, at the interval below, before it is accepted as final. */
 const TAIL_READS_MAX = 20;
 const TAIL_REREAD_MS = 25;
-/** The tail is in the last segment, or in the previous one if the last is only preallocated. */
+/** The tail is in the last segment, or in the segment before it if the last has no batches yet. */
 const TAIL_SEGMENTS = 2;
 
 /**
@@ -27,7 +27,7 @@ export class StableView {
     const view = new StableView(fileSystem, dir);
     try {
       while (!(await view.#openAll())) await view.close();
-      // Newest first: once the newest segment has a batch, the previous one is complete.
+      // The newest segment is examined first. If it has a batch, the writer has already finished the previous segment.
       const tail = [...view.#files.keys()].toReversed().slice(0, TAIL_SEGMENTS);
       for (const path of tail) await view.#bound(path);
       return view;
@@ -37,14 +37,12 @@ export class StableView {
     }
   }
 
-  /** The total visible size of all segments. */
   get bytes(): number {
     let bytes = 0;
     for (const file of this.#files.values()) bytes += file.bytes;
     return bytes;
   }
 
-  /** Returns the segments' file names in order. */
   names(): string[] {
     return [...this.#files.keys()].map((path) => path.slice(this.#dir.length + 1));
   }
@@ -85,8 +83,8 @@ export class StableView {
   }
 
   /**
-   * Limits the view of a segment to its complete batches, if the writer is active there or nothing follows them.
-   * Trailing bytes that do not change stay visible, since they are a torn tail or corruption.
+   * Hides the part of a segment after its last complete batch, if that part is empty or the writer is still adding
+   * batches. Trailing bytes that do not change stay visible, since they are a torn tail or corruption.
    */
   async #bound(path: string): Promise<void> {
     const opened = this.#files.get(path);

@@ -23,7 +23,7 @@ export interface WalStats {
   readonly segments: number;
   /** The bytes in use in all segments, including headers. */
   readonly bytes: number;
-  /** The group that keeps the oldest segment from being deleted, or null. Compacting others frees nothing. */
+  /** The group that keeps the oldest segment from being deleted, or null. Compacting another group frees nothing. */
   readonly pinnedBy: GroupId | null;
   /** The number and size of the appends that are not durable yet. */
   readonly queuedAppends: number;

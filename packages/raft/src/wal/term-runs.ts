@@ -20,12 +20,10 @@ export class TermRuns {
     return copy;
   }
 
-  /** Drops the entries at and above `from`. */
   truncate(from: LogIndex): void {
     while ((this.#runs.at(-1)?.from ?? 0) >= from) this.#runs.pop();
   }
 
-  /** Drops the entries at and below `index`. */
   dropThrough(index: LogIndex): void {
     let covered = 0;
     while ((this.#runs[covered + 1]?.from ?? Infinity) <= index + 1) covered += 1;

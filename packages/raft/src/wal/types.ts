@@ -14,7 +14,6 @@ export interface LogBatch {
   readonly entries: readonly Frame[];
 }
 
-/** The recovered state of one group. */
 export interface RecoveredGroup {
   readonly group: GroupId;
   readonly hardState: HardState;

@@ -54,7 +54,6 @@ export class LogWriter {
   #sealed = true;
   #ended: WalPoisonedError | WalClosedError | null = null;
   #closing: Promise<void> | null = null;
-  /** Called when no append is queued or being written. */
   #onDrained: (() => void) | null = null;
 
   /**
@@ -164,8 +163,8 @@ export class LogWriter {
   }
 
   /**
-   * Returns the entries [from, to) from the memtable, durable or not, cut to `maxBytes` but at least one entry. Returns
-   * null unless the whole range is cached.
+   * Returns as many of the entries [from, to) as fit in `maxBytes`, but at least one, from the memtable. The entries
+   * need not be durable. Returns null unless the whole range is cached.
    * @throws {MemtableDisabledError | WalPoisonedError | WalClosedError}
    */
   cached(group: GroupId, from: LogIndex, to: LogIndex, maxBytes: number): Frame[] | null {
@@ -175,8 +174,8 @@ export class LogWriter {
   }
 
   /**
-   * Returns a prefix of the entries [from, to) from memory or disk, cut to `maxBytes` but at least one entry. Without a
-   * memtable, it waits for entries that are not durable yet.
+   * Returns a prefix of the entries [from, to), from memory or disk. The prefix has at least one entry and otherwise
+   * fits in `maxBytes`. Without a memtable, the call waits for entries that are not durable yet.
    * @throws {LogCompactedError} if `from` is at or below the base.
    * @throws {LogRangeError} if the range is empty or extends past the last entry.
    * @throws {LogCorruptError} if the data on disk is corrupt (W3).
@@ -204,7 +203,7 @@ export class LogWriter {
       const request = { group, from, to: end, bytesMax: limit.maxBytes };
       const read = await this.#reader.read(written.positions, request).catch((error: Error) => error);
       this.#checkOpen();
-      // Retry if entries were overwritten or compacted during the read, whether it succeeded or failed.
+      // If entries were overwritten or compacted during the read, neither its result nor its error can be trusted.
       if (tail.rewrites !== rewrites || from <= tail.baseIndex) continue;
       // `instanceof Error` would miss an error that was created in another VM context.
       if (!Array.isArray(read)) throw read;
@@ -213,9 +212,9 @@ export class LogWriter {
   }
 
   /**
-   * Discards the entries up to `base.index` (§5.1), which become unreadable at once. It syncs the new base, then
-   * deletes the segments that no group needs, oldest first (W5). At most `sparesMax` files are kept for recycling
-   * (W13). Closing the log stops the deletion, and calling again with the same base resumes it, even after a crash.
+   * Discards the entries up to `base.index` (§5.1), which become unreadable at once. Syncs the new base, then deletes
+   * the segments that no group needs, oldest first (W5). At most `sparesMax` files are kept for recycling (W13). If a
+   * close or a crash interrupts the deletion, another call with the same base resumes it.
    * @throws {InvariantViolation} if `base` is not in the group's log or moves back. Nothing is queued then.
    * @throws {WalPoisonedError | WalClosedError} if the log has failed or is closed. A failed deletion poisons it (W1).
    */
@@ -236,8 +235,8 @@ export class LogWriter {
   }
 
   /**
-   * Returns the first index of the longest suffix of the group's log that spans at most `bytesMax` on disk, to within
-   * 64 KiB and counting other groups' records. If nothing fits, returns the index after the last entry.
+   * Returns the group's first index within the last `bytesMax` bytes of the log, to a precision of 64 KiB. The bytes of
+   * all groups count. If no entry is that close to the end, returns the index after the last entry.
    */
   tailStart(group: GroupId, bytesMax: number): LogIndex {
     this.#checkOpen();
@@ -255,7 +254,6 @@ export class LogWriter {
     return first ?? logIndex((written?.lastIndex ?? 0) + 1);
   }
 
-  /** The number of segment-sized files that are waiting to be recycled. */
   get spareSegments(): number {
     return this.#appender.spares.length;
   }
@@ -356,7 +354,6 @@ export class LogWriter {
     if (last !== undefined) this.durability.advance(last.seq);
   }
 
-  /** Marks the writer as idle. */
   #becomeIdle(): void {
     this.#writing = false;
     this.#onDrained?.();

@@ -15,8 +15,8 @@ const NO_BASE: LogBase = {
 };
 
 /**
- * One group's state on disk, excluding queued appends. Recovery replays every batch into this object and the appender
- * then keeps updating it, so both use the same state transitions.
+ * One group's state on disk, excluding queued appends. Recovery replays every batch into this object, and the appender
+ * then keeps updating it. Recovery and normal operation thus share the same state transitions.
  */
 export class WrittenGroup {
   readonly group: GroupId;
@@ -41,7 +41,6 @@ export class WrittenGroup {
     return this.#base;
   }
 
-  /** Equals `base.index` if the log is empty. */
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }
@@ -60,8 +59,8 @@ export class WrittenGroup {
   }
 
   /**
-   * Sets the base and the log's last index. Returns false if `lastIndex` refers to entries that were never seen. That
-   * is allowed only in the group's first record, since those entries may be in deleted segments (W10).
+   * Sets the base and the log's last index. Returns false if `lastIndex` refers to entries that were never seen. The
+   * group's first record is exempt from that check, since its entries may have been in deleted segments (W10).
    */
   setBase(base: LogBase, lastIndex: LogIndex): boolean {
     if (this.#hasLastIndex && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
