@@ -54,7 +54,6 @@ export function checkAppenders(history: readonly AppenderOperation[]): AppenderR
   return { ok: findings.length === 0 && reads > 0, findings, submitted, reads };
 }
 
-/** Reports responses that arrived out of sequence order. */
 function checkAnswers(
   key: string,
   appender: string,
@@ -75,7 +74,7 @@ function checkAnswers(
 
 const nameOf = (appender: string, sequence: number): string => `${appender}:${sequence}`;
 
-/** Tracks the position from which each element must be in the log. */
+/** Tracks, for each element, the point in the history after which every read must contain the element. */
 class CertainElements {
   readonly #from = new Map<string, { at: number; why: string; appender: string; sequence: number }>();
 

@@ -18,13 +18,12 @@ export interface BankResult {
   readonly reads: number;
 }
 
-/** The initial balance of each account, by name. */
 export type OpeningBalances = Readonly<Record<string, number>>;
 
 /**
  * Checks that transfers move money without creating or destroying it. Every read must show the same accounts and the
- * same total, with no negative balance. Each balance must also be within the bounds set by the transfers that may have
- * happened and those that must have. A read that sees half of a transfer shows a wrong total.
+ * same total, with no negative balance. Each balance must also be explained by the transfers that may have happened
+ * before the read. A read that sees half of a transfer shows a wrong total.
  * @throws {HistoryError} the history is malformed or has operations other than `transfer` and `balances`.
  */
 export function checkBank(history: readonly BankOperation[], opening: OpeningBalances): BankResult {
@@ -69,7 +68,7 @@ function sumOf(balances: OpeningBalances): number {
 /** Computes the lowest and highest balance that each account can have during a read. */
 class Bounds {
   readonly #opening: OpeningBalances;
-  /** `#may` has the transfers that may have happened, by call. `#must` has those that certainly did, by return. */
+  /** The transfers that may have happened, in call order, and those that certainly did, in return order. */
   readonly #may: { at: number; from: string; to: string; amount: number }[] = [];
   readonly #must: { at: number; from: string; to: string; amount: number }[] = [];
 

@@ -3,8 +3,7 @@
  * the set of completed operations placed so far, the resulting state, and the number of open (unknown-outcome)
  * operations used from each class.
  *
- * Using fewer open operations can only leave more options. A failed configuration therefore rules out every otherwise
- * equal configuration that used at least as many.
+ * If a configuration has failed, so will the same configuration with more open operations used up.
  */
 export class Configurations {
   readonly #used = new Map<string, Uint32Array[]>();
@@ -28,8 +27,8 @@ export class Configurations {
   }
 
   /**
-   * Records the current configuration, and returns true if it is new. All operations before `first` must be placed, and
-   * none after `last` (-1 if none is placed). `used` is retained, so it must not be modified afterwards.
+   * Records the current configuration, and returns true if it is new. `first` is the first unplaced operation, and
+   * `last` is the last placed operation or -1. `used` is retained, so it must not be modified afterwards.
    */
   enter(first: number, last: number, state: number, used: Uint32Array): boolean {
     const key = this.#key(first, last, state);
@@ -47,7 +46,7 @@ export class Configurations {
     return true;
   }
 
-  /** Encodes a configuration exactly, at two characters per word. A hash collision could cause a wrong verdict. */
+  /** Encodes a configuration in full. A hash would be shorter, but a collision could cause a wrong verdict. */
   #key(first: number, last: number, state: number): string {
     let key = String.fromCharCode(first >>> 16, first & 0xffff, state >>> 16, state & 0xffff);
     for (let word = first >>> 5; word * 32 <= last; word += 1) {

@@ -6,7 +6,6 @@ export interface CounterFinding {
   readonly kind: "out of bounds" | "not monotone" | "told twice";
   readonly key: string;
   readonly operation: CounterOperation;
-  /** The total that the operation returned. */
   readonly total: number;
   readonly reason: string;
 }
@@ -19,7 +18,6 @@ export interface CounterResult {
   readonly totals: number;
 }
 
-/** A total that a client observed. */
 interface Reading {
   readonly operation: CounterOperation;
   readonly total: number;
@@ -30,12 +28,11 @@ interface Reading {
 }
 
 /**
- * Checks a counter that starts at 0. Every observed total must include all increments acknowledged before its call, may
- * include those called before its return, and must not include failed ones. If all increments are positive, totals must
- * also never decrease in real time, and no two increments may return the same total.
+ * Checks a counter that starts at 0. An observed total must include every increment acknowledged before the read was
+ * called, may include any increment called before the read returned, and must not include failed increments. If all
+ * increments are positive, totals must never decrease in real time, and no two increments may return the same total.
  *
- * These conditions are necessary but not sufficient. Lost or duplicated increments are detected only once they exceed
- * the uncertainty from concurrent and unknown operations.
+ * The check can miss a lost or duplicated increment if a concurrent or unknown-outcome increment explains the total.
  * @throws {HistoryError} the history is malformed or has operations other than `increment` and `total`.
  */
 export function checkCounter(history: readonly CounterOperation[]): CounterResult {

@@ -5,7 +5,7 @@ import type { SearchLimit, SearchResult } from "./search.js";
 import type { Part } from "./weaken.js";
 import { windows } from "./windows.js";
 
-/** The limits on consecutive open (unknown-outcome) operations that successive searches use. */
+/** The limits on consecutive open (unknown-outcome) operations. Each search in a series uses the next limit. */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
 /** The step budget of the first searches, per operation. Most histories need only one or two steps per operation. */
@@ -37,7 +37,7 @@ export function decide<O extends Operation, State>(
   return { ...rest, steps: steps + rest.steps };
 }
 
-/** Searches a part once for each limit on consecutive open operations in `runs`, until a verdict is definite. */
+/** Searches a part once for each limit in `runs` (see `RUNS`), until a search gives a definite verdict. */
 export function searchPart<O extends Operation, State>(
   part: Part<O>,
   model: Model<O, State>,

@@ -13,19 +13,18 @@ export interface Violation<O extends Operation = Operation> {
   readonly at: O;
   /**
    * The operations, in call order, whose responses cannot all be correct, wherever the other operations are placed. If
-   * `isMinimal` is true, ignoring any one of these responses makes the rest linearizable. It is false if the step limit
-   * stopped the minimization.
+   * `isMinimal` is true, ignoring any one of these responses makes the rest linearizable.
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /** The position from which the window fails in any state, or null if it fails only in the key's initial state. */
+  /** The window fails whatever the state at this position. Null if the failure depends on the key's initial state. */
   readonly since: number | null;
-  /** The number of other operations that overlap or follow `since`. Their responses are ignored. */
+  /** The number of operations from `since` on that are not in `window`. Their responses are ignored. */
   readonly others: number;
   /** The longest valid order that was found. `stateAfter` describes the state that it leads to. */
   readonly placed: readonly O[];
   readonly stateAfter: string;
-  /** The operations that could come next in real time, but whose responses do not fit that state. */
+  /** The operations that could follow `placed` in real time, but whose responses do not fit `stateAfter`. */
   readonly notPlaced: readonly O[];
 }
 
@@ -63,7 +62,6 @@ export function explain<O extends Operation, State>(
   };
 }
 
-/** Runs searches against a shared step budget. */
 class BudgetedSearch<O extends Operation, State> {
   readonly #model: Model<O, State>;
   readonly #limit: SearchLimit;
@@ -76,7 +74,6 @@ class BudgetedSearch<O extends Operation, State> {
     this.#limit = limit;
   }
 
-  /** Returns true if the part is certainly not linearizable. */
   isWrong(part: Part<O>): boolean {
     const limit = { ...this.#limit, steps: this.#limit.steps - this.#steps };
     const { verdict, steps } = searchPart(part, this.#model, limit);

@@ -114,7 +114,6 @@ function isElement(value: unknown): boolean {
   return typeof value === "string" || isNumber(value);
 }
 
-/** Returns true for a non-negative integer, such as a position in the history, a revision or a count. */
 export function isPosition(value: unknown): boolean {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

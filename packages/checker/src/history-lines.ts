@@ -12,8 +12,8 @@ export function formatHistory(history: readonly Operation[]): string {
  * Parses a history from JSON lines. Either each line is a whole operation, or each line is an event in history order,
  * such as `{"type":"invoke","process":0,"op":"put","key":"a","value":"1"}` followed later by
  * `{"type":"ok","process":0,"revision":7}` (or `fail` or `unknown`). Empty lines are skipped. Optional response fields
- * may be omitted, and so may the key if the history has only one object.
- * @throws {HistoryError} names the first invalid line.
+ * may be omitted. `key` may be omitted if the history has only one key.
+ * @throws {HistoryError} for the first invalid line.
  */
 export function parseHistory(text: string): Operation[] {
   const parser = new HistoryParser();
@@ -48,7 +48,7 @@ export class HistoryParser {
     else this.#push(complete(record));
   }
 
-  /** @throws {HistoryError} names the first line with an invalid operation. */
+  /** @throws {HistoryError} for the first line with an invalid operation. */
   finish(): Operation[] {
     const history = this.#history as unknown as Operation[];
     validateHistory(history, undefined, this.#lines);

@@ -15,7 +15,7 @@ export type Value = string | number | boolean | null;
 export type Outcome = "ok" | "fail" | "unknown";
 
 interface Base {
-  /** A client that sends one request at a time. It may continue after an `unknown` outcome, which stays open. */
+  /** The client. It sends one request at a time, but may move on after an `unknown` outcome. */
   readonly process: number;
   readonly key: string;
   /** The position of the call in the total order of all calls and returns. It is a counter, not a timestamp. */
@@ -27,7 +27,6 @@ interface Base {
 
 export interface Read extends Base {
   readonly op: "read";
-  /** The value that was read. */
   readonly value: Value;
 }
 export interface Write extends Base {
@@ -47,7 +46,7 @@ export interface Get extends Base {
   readonly op: "get";
   /** The value that was read, or null if the key was missing. */
   readonly value: string | null;
-  /** This field and the next two are optional parts of the response. Null means not reported, and is not checked. */
+  /** This field and the next two are optional in the response. A null field was not reported and is not checked. */
   readonly modRevision: number | null;
   readonly createRevision: number | null;
   /** The number of puts since the key was created, starting at 1. */
@@ -77,7 +76,7 @@ export type StringOperation = Get | Put | Delete | Append;
 
 /** An element of a list or a set. */
 export type Element = string | number;
-/** One step of a transaction, which appends to a list or reads it. A read's elements are null without a response. */
+/** One step of a transaction: an append to a list or a read of it. `elements` is null if no response arrived. */
 export type Step =
   | readonly ["append", key: string, element: Element]
   | readonly ["read", key: string, elements: readonly Element[] | null];
@@ -108,12 +107,10 @@ export interface Increment extends Base {
 }
 export interface Total extends Base {
   readonly op: "total";
-  /** The total that was read. */
   readonly total: number | null;
 }
 export type CounterOperation = Increment | Total;
 
-/** The balance of each account, by name. */
 export type Balances = Readonly<Record<string, number>>;
 export interface Transfer extends Base {
   readonly op: "transfer";
@@ -162,7 +159,7 @@ export interface Guarded extends Base {
 }
 export type LockOperation = Acquire | Release | Guarded;
 
-/** Lease operations also record times from one monotonic clock. These measure durations, and never determine order. */
+/** Lease operations also record times from one monotonic clock. The times are used for durations, not for order. */
 interface Timed extends Base {
   readonly callMs: number;
   /** Null whenever `return` is null. */
@@ -233,7 +230,6 @@ export interface Consume extends Base {
   readonly op: "consume";
   readonly from: number;
   readonly toTail: boolean;
-  /** The records that were read. */
   readonly records: readonly NumberedRecord[] | null;
 }
 /** Removes the records below `seq`. */
@@ -273,7 +269,6 @@ export function splitByKey<O extends Operation>(history: readonly O[]): Map<stri
   return byKey;
 }
 
-/** Returns a copy that is stably sorted by `call`. */
 export function inCallOrder<O extends Operation>(history: readonly O[]): O[] {
   return [...history].sort((a, b) => a.call - b.call);
 }

@@ -68,7 +68,6 @@ function observationOf(operation: LeaseOperation): Observation[] {
 
 type Found = Pick<LeaseFinding, "kind" | "reason"> | null;
 
-/** The grants, renewals and revocations of one lease. */
 class LeaseFacts {
   readonly #options: LeaseOptions;
   readonly #grants: readonly Grant[];
@@ -104,7 +103,7 @@ class LeaseFacts {
     const begun = this.#grants.filter(({ call }) => call < endOf(operation));
     if (begun.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
     const gone = looks.find(({ isThere, operation: other }) => !isThere && endOf(other) < operation.call);
-    // A grant that may have taken effect after the lease was seen to be gone explains its return.
+    // The lease may reappear if a grant could have taken effect after the lease was seen to be gone.
     const isAnew = (other: Alive | Renew): boolean =>
       this.#grants.some((grant) => endOf(grant) > other.call && grant.call < endOf(operation));
     if (gone !== undefined && !isAnew(gone.operation))
@@ -119,7 +118,8 @@ class LeaseFacts {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
-    // A renewal cannot justify its own success. An unknown-outcome operation may have extended the lease at any time.
+    // The observing renewal is excluded, since it does not explain why the lease still existed. A grant or renewal with
+    // an unknown outcome may have extended the lease at any time, so no deadline can be checked then.
     const others = given.filter((one) => one !== operation);
     if (others.some(({ outcome }) => outcome === "unknown")) return null;
     const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));

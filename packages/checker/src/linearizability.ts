@@ -7,7 +7,7 @@ import type { Model } from "./model.js";
 import { validateHistory } from "./validate.js";
 
 export interface CheckOptions {
-  /** The total number of model steps for all keys. The default is 200 million, which takes tens of seconds. */
+  /** The limit on model steps, over all keys. The default is 200 million, which takes tens of seconds. */
   readonly maxSteps?: number;
   /** The number of configurations cached per key. The default is 2 million, which takes a few hundred megabytes. */
   readonly maxConfigurations?: number;
@@ -16,7 +16,6 @@ export interface CheckOptions {
 interface Cost {
   readonly operations: number;
   readonly keys: number;
-  /** The number of model steps taken. */
   readonly steps: number;
 }
 
@@ -28,7 +27,7 @@ export type LinearizabilityResult<O extends Operation = Operation> =
       readonly verdict: "not linearizable";
       /** All keys whose operations are certainly not linearizable. */
       readonly wrongKeys: readonly string[];
-      /** The violation on the wrong key with the fewest operations. */
+      /** The violation on one of `wrongKeys`: the key with the fewest operations. */
       readonly violation: Violation<O>;
     })
   | (Cost & { readonly ok: false; readonly verdict: "unknown"; readonly undecidedKeys: readonly string[] });

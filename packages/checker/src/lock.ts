@@ -81,7 +81,7 @@ function checkTokens(granted: readonly Granted[], find: Find): void {
 }
 
 function checkUses(operations: readonly LockOperation[], accepted: readonly Guarded[], find: Find): void {
-  // An acquire with an unknown outcome may have been granted a token, but no client knows it, so none can use it.
+  // Only reported tokens count. If an acquire's outcome is unknown, no client learned its token.
   const tokens = new Set(
     operations.flatMap((operation) => (operation.op === "acquire" ? [operation.token] : [])),
   );
@@ -97,7 +97,7 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   });
 }
 
-/** Calls `visit` with each operation and the highest-token operation that returned before its call, if there is one. */
+/** Visits each operation that has predecessors. `highest` is the predecessor with the highest token. */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],

@@ -22,14 +22,14 @@ export interface Model<O extends Operation, State> {
 
 export interface KeyModel<O extends Operation, State> {
   readonly initial: State;
-  /** A state that allows everything that any other state allows. A partial history starts in this state. */
+  /** An unknown state, which is consistent with any response. A partial history starts in this state. */
   readonly anything: State;
   /**
-   * Returns the state after `operation`, or undefined if its response is impossible in `state`. An operation with an
-   * unknown outcome is applied regardless of its response. The function must be pure and must not throw.
+   * Returns the state after `operation`, or undefined if its response is impossible in `state`. If the outcome is
+   * unknown, the response fields are ignored. The function must be pure and must not throw.
    */
   step(state: State, operation: O): State | undefined;
-  /** Returns a `Map` key that is equal for two states exactly if none of the key's operations can distinguish them. */
+  /** Returns a `Map` key for a state. Two states share it exactly if no operation can tell them apart. */
   identity(state: State): Identity;
   /**
    * Returns the equivalence class of an operation with an unknown outcome. Operations of one class have the same effect
@@ -39,8 +39,8 @@ export interface KeyModel<O extends Operation, State> {
   /** Returns the value that an operation with an unknown outcome leaves in the object if it takes effect. */
   leaves(operation: O): Identity;
   /**
-   * Returns the value that `operation` needs a directly preceding unknown-outcome operation to leave. The result is
-   * `ANYTHING` if any value could help, and undefined if none would.
+   * Returns the value that `operation` needs to find in the object, so that the search tries only the unknown-outcome
+   * operations that leave this value. Returns `ANYTHING` if any value could help, and undefined if no value would.
    */
   finds(operation: O): Identity | undefined;
   /** Returns true if a completed operation is read-only, given its response. */

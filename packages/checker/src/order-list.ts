@@ -3,8 +3,8 @@ import type { Operation } from "./history.js";
 
 /**
  * A doubly linked list of calls and returns in history order. Node `i` is the call of operation `i`, and node `n + i`
- * is its return. Removing an operation and restoring it (in reverse order) takes constant time, so the search visits
- * only operations that are still unplaced (Wing & Gong; Lowe, 2017).
+ * is its return. The search removes each operation that it places, and restores it when backtracking. Both take
+ * constant time (Wing & Gong; Lowe, 2017).
  */
 export class OrderList {
   readonly #count: number;
@@ -13,7 +13,7 @@ export class OrderList {
   /** A sentinel node that precedes the first node. */
   readonly #head: number;
 
-  /** All operations must have returned. At equal positions calls sort first, so such operations overlap. */
+  /** All operations must have returned. A call sorts before a return at the same position, so the two overlap. */
   constructor(operations: readonly Operation[]) {
     const count = operations.length;
     this.#count = count;
@@ -38,7 +38,6 @@ export class OrderList {
     return this.#next[this.#head] as number;
   }
 
-  /** Returns the next node, or -1 at the end. */
   after(node: number): number {
     return this.#next[node] as number;
   }

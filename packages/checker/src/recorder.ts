@@ -38,7 +38,6 @@ export interface Answer {
   readonly records?: readonly NumberedRecord[] | null;
 }
 
-/** The default response fields for each kind of operation. */
 const defaultAnswers: Readonly<Record<Operation["op"], Answer>> = {
   read: { value: null },
   write: {},
@@ -81,7 +80,7 @@ interface Slot {
   answer: Answer;
 }
 
-/** Records a history. Record a call before sending its request, and a response before the process's next request. */
+/** Records a history. Record each call before sending the request, and each response before the next call. */
 export class HistoryRecorder {
   readonly #slots: Slot[] = [];
   #position = 0;

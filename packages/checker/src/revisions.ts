@@ -6,7 +6,6 @@ export interface RevisionFinding {
   readonly kind: "used twice" | "goes back";
   readonly revision: number;
   readonly operation: KvOperation;
-  /** A description of the contradiction. */
   readonly reason: string;
 }
 
@@ -19,8 +18,8 @@ export interface RevisionsResult {
 
 /**
  * Checks revisions across all keys, which the per-key linearizability check cannot do:
- * - each revision belongs to one change of one key, whether that change or a get reports it;
- * - a change that was acknowledged before another was called has the smaller revision.
+ * - all responses that report a revision agree on the key and the change that it belongs to;
+ * - if one change was acknowledged before another was called, the first has the smaller revision.
  * @throws {HistoryError} the history is malformed or has operations other than `get`, `put` and `delete`.
  */
 export function checkRevisions(history: readonly KvOperation[]): RevisionsResult {

@@ -53,15 +53,15 @@ interface Cursor {
 const NONE = Symbol("none");
 
 /**
- * Searches for a linearization of one key's operations. It is Wing & Gong's depth-first search with Lowe's cache of
+ * Searches for a linearization of one key's operations. This is Wing & Gong's depth-first search with Lowe's cache of
  * configurations, plus two optimizations:
  *
- * - A read-only operation that can come next is placed immediately, without backtracking over it. Moving it earlier
- *   never invalidates an order.
+ * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
+ *   operation earlier never invalidates an order.
  * - Open operations, whose outcome is unknown, are tried last and oldest first within each class. They are skipped if
  *   the next operation would reach the same state without them, or if no possible successor needs their effect.
  *
- * Reads therefore cause no branching, and a timed-out operation causes it only where a client saw its effect.
+ * Reads therefore never make the search branch, and an open operation does so only where a client saw its effect.
  */
 export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
@@ -76,7 +76,7 @@ export class Search<O extends Operation, State> {
   /** For each open operation, its class and the number of earlier operations in that class. */
   readonly #classOf: Int32Array;
   readonly #rankOf: Int32Array;
-  /** The value that each open operation leaves, and the values that open operations need to find. */
+  /** The results of `KeyModel.leaves` and `KeyModel.finds` for the open operations. */
   readonly #leaves: readonly Identity[];
   readonly #openFinds: ReadonlySet<Identity>;
 
@@ -87,9 +87,9 @@ export class Search<O extends Operation, State> {
   /** The largest index of a placed completed operation, or -1. */
   #last = -1;
   #placedCount = 0;
-  /** The state before the last placed operation if that operation is open, otherwise NONE. */
+  /** If the last placed operation is open, the state before it. Otherwise NONE. */
   #beforeOpen: State | typeof NONE = NONE;
-  /** The number of consecutive open operations just placed. `#isNarrowed` is set if the limit pruned a branch. */
+  /** The number of consecutive open operations just placed. `#isNarrowed` is set once `openRunMax` cuts a branch. */
   #openRun = 0;
   #isNarrowed = false;
   #steps = 0;
@@ -196,7 +196,7 @@ export class Search<O extends Operation, State> {
     return false;
   }
 
-  /** Returns the values that a possible successor needs an open operation to leave, or null if any may help. */
+  /** Returns the values that the next candidates need to find, or null if any value may help. */
   #usefulValues(): ReadonlySet<Identity> | null {
     if (this.#openFinds.has(ANYTHING)) return null;
     const useful = new Set(this.#openFinds);

@@ -7,7 +7,7 @@ export interface SetFinding {
   readonly key: string;
   readonly element: string | number;
   readonly read: Members;
-  /** A description of why the element had to be present or absent. */
+  /** Why the element had to be present or absent. */
   readonly reason: string;
 }
 
@@ -22,8 +22,8 @@ export interface SetResult {
 }
 
 /**
- * Checks a grow-only set. Every read must contain each element that was acknowledged or read before it began. It must
- * not contain duplicates, or elements whose add failed or was called after the read returned.
+ * Checks a grow-only set. Every read must contain each element that was acknowledged or seen before the read began. A
+ * read must not contain duplicates, or elements whose add failed or was called after the read returned.
  * @throws {HistoryError} the history is malformed or has operations other than `add` and `members`.
  */
 export function checkSet(history: readonly SetOperation[]): SetResult {

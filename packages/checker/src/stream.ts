@@ -176,7 +176,7 @@ class StreamCheck {
     }
   }
 
-  /** Returns a fence that had certainly replaced the append's fence before the append was called, if any. */
+  /** Returns a newer fence that had certainly replaced the append's token before the append was called, if any. */
   #fenceAgainst({ call, fence }: Publish): Fence | undefined {
     const own = this.#fences.find((each) => each.fence === fence);
     if (own === undefined) return undefined;

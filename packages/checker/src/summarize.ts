@@ -78,7 +78,6 @@ type Recipe =
   | Watch
   | StreamOperation;
 
-/** Formats the operations of the higher-level workloads: banks, logs, locks, leases, watches and streams. */
 function summarizeRecipe(operation: Recipe): string {
   const isAnswered = operation.outcome === "ok";
   const answer = (text: string | null): string => {

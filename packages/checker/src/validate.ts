@@ -8,7 +8,7 @@ const outcomes: readonly unknown[] = ["ok", "fail", "unknown"];
 /**
  * Checks that the entries are valid operations of the given kinds, and that each process had one request at a time.
  * @param lines the line number of each entry, if the history was parsed from text.
- * @throws {HistoryError} names the first invalid entry, the field and the allowed values.
+ * @throws {HistoryError} for the first invalid entry. The message names the field and the allowed values.
  */
 export function validateHistory(
   history: readonly Operation[],

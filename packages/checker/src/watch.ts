@@ -41,9 +41,9 @@ type Mutation = Put | Delete | ChangeTogether;
 
 /**
  * Checks watches (F6). Each stream must deliver every change exactly once, in revision order, with one message per
- * transaction and nothing at or below an earlier progress notification. A resumed watch must continue where it stopped.
- * Every delivered change must match a write. The expected changes are derived from the writes' responses and from the
- * other streams.
+ * transaction. After a progress notification, it must deliver no change at or below that revision. A resumed watch must
+ * continue where it stopped, and every delivered change must match a write. The expected changes are derived from the
+ * writes' responses and from the other streams.
  * @throws {HistoryError} the history is malformed or has operations other than `put`, `delete`, `change`, `watch`.
  */
 export function checkWatches(history: readonly WatchOperation[]): WatchResult {
@@ -127,7 +127,6 @@ function checkResumes(watches: readonly Watch[], findings: WatchFinding[]): void
   }
 }
 
-/** A change that is known to have happened at some revision. */
 interface Known {
   readonly change: Change;
   /** A description of the operation that reported it. */
@@ -139,7 +138,7 @@ class KnownChanges {
   readonly #byRevision = new Map<number, Map<string, Known>>();
   /** The non-failed writes that could have made each change, by key and value. */
   readonly #possible = new Map<string, Mutation[]>();
-  /** The revision of each write that is the only possible source of a delivered change. */
+  /** The revision of a write, once a delivered change can only have come from that write. */
   readonly #made = new Map<Mutation, number>();
 
   constructor(mutations: readonly (Mutation | Watch)[]) {

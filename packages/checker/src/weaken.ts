@@ -2,7 +2,7 @@ import { endOf } from "./history.js";
 import type { Operation } from "./history.js";
 
 /**
- * A part of one key's history, in which operations that cross its boundary have their responses removed. Removing a
+ * A part of one key's history. Operations that cross the part's boundary have their responses removed. Removing a
  * response only allows more orders, so if a part is not linearizable, neither is the whole history.
  */
 export interface Part<O extends Operation> {

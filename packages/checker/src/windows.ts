@@ -4,13 +4,13 @@ import type { Part } from "./weaken.js";
 import { weaken } from "./weaken.js";
 
 /**
- * Splits one key's operations into half-overlapping windows of `size` completed operations, oldest first. Each window
- * also includes, without their responses, all other operations that may have taken effect during it.
+ * Splits one key's operations into half-overlapping windows of `size` completed operations, oldest first. A window also
+ * includes every other operation that may have taken effect during the window, but without its response.
  */
 export function* windows<O extends Operation>(operations: readonly O[], size: number): Generator<Part<O>> {
   const done = operations.filter((operation) => operation.outcome === "ok");
   const open = operations.filter((operation) => operation.outcome === "unknown");
-  /** The latest return up to each index, which bounds the backward search for overlapping operations. */
+  /** The latest return among the operations up to each index. It bounds the backward search for overlaps. */
   const latest: number[] = [];
   for (const operation of done) latest.push(Math.max(latest.at(-1) ?? 0, endOf(operation)));
   for (let from = 0; from < done.length; from += size >>> 1) {

@@ -17,11 +17,11 @@ export interface KvState {
   /** True if the last put also created the key, so that `createRevision` equals `modRevision`. */
   readonly isFirst: boolean | null;
   readonly version: number | null;
-  /** The largest revision known to be used. The next change must have a larger one. */
+  /** The largest revision known to be used. The next change must have a larger revision. */
   readonly revisionFloor: number;
 }
 
-/** The facts that this key's responses report. States omit all other facts, so that more of them are equal. */
+/** The facts that this key's responses report. States omit all other facts, so the search has fewer states to visit. */
 interface Observed {
   readonly values: ReadonlySet<string>;
   /** The largest reported version, or 0. No response can distinguish between larger versions. */
@@ -70,8 +70,7 @@ export const kvModel: Model<KvOperation, KvState> = {
         return observed.values.has(operation.value) ? operation.value : UNSEEN;
       },
       finds: (operation) => finds(operation, observed),
-      // A get can fix an unknown revision, but the search treats it as read-only only where it leaves the state
-      // unchanged.
+      // A get can change the state by revealing a revision. The search detects that case by comparing the states.
       isLook: (operation) =>
         operation.op === "get" || (operation.op === "delete" && operation.deleted === false),
       describeState: (state) => describeState(state, observed),

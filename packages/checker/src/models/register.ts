@@ -15,7 +15,7 @@ function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
   const seen = new Set<Value>();
-  // A failed compare-and-set is the only response that a write of an unobserved value can explain.
+  // A write whose value nobody saw matters only if it can explain a compare-and-set that did not swap.
   let isRefused = false;
   for (const operation of operations) {
     if (operation.op === "cas") {

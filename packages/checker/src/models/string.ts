@@ -3,10 +3,10 @@ import type { StringOperation } from "../history.js";
 import { ANYTHING } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
-/** The key's value, represented as a prefix of some observed string, or `OTHER` if it is a prefix of none. */
+/** The key's value as a prefix of some observed string, or `OTHER` if no observed string starts with the value. */
 export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
-/** A prefix of `length` characters, shared by exactly the strings [from, to) in the sorted list of observed strings. */
+/** A prefix of `length` characters. [from, to) is the range of the sorted observed strings that start with it. */
 interface Prefix {
   readonly from: number;
   readonly to: number;
@@ -19,9 +19,8 @@ const OTHER: unique symbol = Symbol("other");
 /**
  * Models strings with put, append, get and delete. A missing key reads as the empty string.
  *
- * A value matters only while it can still grow into a string that some get returned. A state is therefore a range in
- * the sorted list of those strings. Its size does not depend on the string's length, and all other values collapse into
- * one state.
+ * A value matters only while appends can still turn it into an observed string, that is, one that some get returned. A
+ * state is therefore just a range in the sorted list of observed strings. All other values collapse into one state.
  */
 export const stringModel: Model<StringOperation, StringState> = {
   name: "string",
@@ -107,7 +106,6 @@ class ObservedStrings {
     this.#longest = this.#sorted.filter((value, at) => !(this.#sorted[at + 1] ?? "").startsWith(value));
   }
 
-  /** Returns the state after a put of `value`. */
   put(value: string): Prefix | typeof OTHER {
     let prefix = this.#prefixes.get(value);
     if (prefix === undefined) {
@@ -139,15 +137,15 @@ class ObservedStrings {
 }
 
 /**
- * Identifies appends that must not lead to `OTHER`, so that the search can prune them early. This holds for a completed
- * append if a get must follow before any put or delete. It holds for every append with an unknown outcome, because an
- * unobserved string explains no response.
+ * Lets the search prune an append that leads to the state `OTHER`. A completed append is pruned if a get must follow
+ * before any put or delete, because that get would have returned an unobserved string. An append with an unknown
+ * outcome is always pruned, because an unobserved string explains no response.
  */
 class DeadEnds {
-  /** The gets' call positions in order, and for each index the earliest return among the gets from there on. */
+  /** The gets' call positions in order. `#firstReturns[i]` is the earliest return among the gets from `i` on. */
   readonly #getCalls: readonly number[];
   readonly #firstReturns: readonly number[];
-  /** The call positions of puts and deletes in order, and for each index the latest return up to there. */
+  /** The call positions of puts and deletes in order. `#lastEnds[i]` is the latest return among those up to `i`. */
   readonly #resetCalls: readonly number[];
   readonly #lastEnds: readonly number[];
   readonly #known = new Map<StringOperation, boolean>();

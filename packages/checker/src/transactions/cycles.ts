@@ -35,11 +35,10 @@ const CLASSES: readonly CycleClass[] = [
 
 export interface Cycle {
   readonly name: CycleName;
-  /** The edges between the cycle's transactions, in order. */
   readonly edges: readonly Edge[];
 }
 
-/** The number of edges to visit per component while looking for a short cycle. It affects only the report. */
+/** The limit on edges visited per component in the search for a short cycle. It affects the report, not the verdict. */
 const WALKED_MAX = 5_000_000;
 
 /** Returns a short cycle from each strongly connected component that has no transaction in `explained`. */

@@ -1,4 +1,4 @@
-/** The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites the source's read (`rw`). */
+/** The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites a value the source read (`rw`). */
 export type DependencyKind = "ww" | "wr" | "rw" | "realtime";
 
 export interface Edge {
@@ -10,9 +10,9 @@ export interface Edge {
 }
 
 /**
- * The graph of which transactions must precede which. Nodes below `transactions` are transactions. The others are
- * auxiliary nodes, which let n transactions precede m others with n + m edges instead of n × m. Auxiliary nodes do not
- * count toward the length of a path.
+ * An edge means that one transaction must precede another. The first `transactions` nodes are the transactions. The
+ * rest are auxiliary nodes, which let n transactions precede m others with n + m edges instead of n × m. Auxiliary
+ * nodes do not count toward the length of a path.
  */
 export class DependencyGraph {
   readonly transactions: number;
@@ -47,7 +47,8 @@ export class DependencyGraph {
       for (const from of sources) for (const to of targets) this.add(from, to, kind, key);
       return;
     }
-    // `heads[i]` reaches the targets up to i, and `tails[i]` those from i on, so that a source can skip itself.
+    // `heads[i]` reaches the targets up to i, and `tails[i]` reaches the targets from i on. A source that is also
+    // target i links to `heads[i - 1]` and `tails[i + 1]`, and thus to every target but itself.
     const heads = targets.map(() => this.addNode());
     const tails = targets.map(() => this.addNode());
     const places = new Map<number, number>();
@@ -65,7 +66,6 @@ export class DependencyGraph {
     }
   }
 
-  /** Returns the outgoing edges of `node`. */
   from(node: number): readonly Edge[] {
     return this.#out[node] ?? [];
   }

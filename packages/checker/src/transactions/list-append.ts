@@ -40,9 +40,9 @@ export interface TransactionFinding {
   readonly anomaly: TransactionAnomaly;
   /** A description of the anomaly. For a cycle, it explains each dependency. */
   readonly reason: string;
-  /** The transactions involved, in cycle order or otherwise in call order. */
+  /** The transactions involved: in cycle order for a cycle, otherwise in call order. */
   readonly transactions: readonly Transaction[];
-  /** The dependencies that form the cycle. It is empty if the anomaly is not a cycle. */
+  /** The dependencies that form the cycle. Empty if the anomaly is not a cycle. */
   readonly cycle: readonly Dependency[];
 }
 
@@ -158,13 +158,13 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
       if (to !== null) graph.add(by, to, "rw", key);
     }
   }
-  // Elements that were never read must have been appended after all elements that were.
+  // Elements that no read returned must have been appended after all the elements that were read.
   graph.addAll([...new Set(atEnd)], unread, "rw", key);
   const last = order.length === 0 ? null : writerOf(order.length - 1);
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/** Orders each transaction after all that returned before its call, through a chain of auxiliary nodes. */
+/** Makes each transaction follow every transaction that returned before it was called, via auxiliary nodes. */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;
@@ -196,7 +196,6 @@ function describeDependency({ from, to, kind, key }: Dependency): string {
   }
 }
 
-/** Names a transaction after the position of its call. */
 function nameOf(transaction: Transaction): string {
   return `T${transaction.call}`;
 }

@@ -19,7 +19,6 @@ export interface ListRead {
   readonly all: readonly Element[];
 }
 
-/** Everything that the history reveals about one list. */
 export interface ListFacts {
   readonly key: string;
   /** The writer of each element. If a failed append was retried by another transaction, the retry is the writer. */

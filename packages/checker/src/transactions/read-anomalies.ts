@@ -14,7 +14,6 @@ interface Facts {
   readonly transactions: readonly Transaction[];
   readonly lists: readonly ListFacts[];
   readonly contradictions: readonly SelfContradiction[];
-  /** For each transaction, whether it took effect. */
   readonly happened: readonly boolean[];
 }
 
