@@ -1,10 +1,12 @@
 import { LatestEntries } from "../memory/latest-entries.js";
 import { makeDurable } from "../disk/make-durable.js";
 import type { DurabilityTarget } from "../disk/make-durable.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
 import type { Memtables } from "../memory/memtable.js";
 
 export interface FlushSource extends DurabilityTarget {
   readonly memtables: Memtables;
+  readonly latest: LatestVersions;
   readonly inlineValueBytesMax: number;
 }
 
@@ -18,10 +20,12 @@ export interface FlushSource extends DurabilityTarget {
  * the checkpoint and the collector stops at the checkpoint.
  */
 export async function flushMemtable(source: FlushSource): Promise<void> {
-  const { memtables, database, inlineValueBytesMax } = source;
+  const { memtables, latest, database, inlineValueBytesMax } = source;
   await makeDurable(source);
   const { immutable, immutableRevision } = memtables;
   if (immutable.slots.size > 0)
     await database.addLatest(new LatestEntries(immutable, inlineValueBytesMax), immutableRevision);
+  const { bytes } = immutable;
   memtables.dropImmutable();
+  await latest.shrink(bytes);
 }

@@ -1,5 +1,16 @@
+import {
+  KEY_BYTES_MAX,
+  PREFIX_BYTES,
+  ROOM_AT,
+  SLAB_AT,
+  SLOT_AT,
+  VALUE_BYTES_AT,
+  WORD_BYTES,
+  bytesOf,
+} from "./header-entry.js";
+import type { Entry } from "./header-entry.js";
 import type { MutableValueRef, ValueRef } from "./key-value-list.js";
-import { decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
+import { DELETED, decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
 import { PREFETCHED } from "../bytes/prefetch.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
@@ -13,60 +24,22 @@ const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
 const CELL_WORDS = 2;
 const BUCKET_WORDS = WAYS * CELL_WORDS;
-/** Longer keys are not cached: they are rare, and each would evict many others. */
-export const KEY_BYTES_MAX = 1_024;
 /** The table has one cell per this many bytes of cache. With 16-byte keys, a third of the cells are in use. */
 const BYTES_PER_CELL = 32;
+/** The ring takes this share of a cache, and the table takes the rest. */
+export const RING_SHARE = 1 - (CELL_WORDS * WORD_BYTES) / BYTES_PER_CELL;
+/** Deletions are worth a pass over the table once they fill this share of the ring. */
+const DELETIONS_SHARE = 1 / 4;
 /** Positions have 32 bits. A ring of this size wraps at least twice before a position does. */
 export const CACHE_BYTES_MAX = 2 ** 30;
 /** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
 const BUCKET_BITS_FROM = 9;
-const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 const WORD_SHIFT = 2;
-/**
- * An entry begins with six words, followed by the key and the header:
- *
- *     0     length of the key (lower half) and of the header (upper half)
- *     1     room for key and header (lower half), offset of the value in its slab (upper half)
- *     2     length of the value
- *     3     the key's slot in its memtable
- *     4, 5  number of the slab, lower word first
- *
- * The slab's number needs two words: each large value that is read gets a slab, so 2^32 are used within
- * weeks.
- */
-const PREFIX_WORDS = 6;
-const PREFIX_BYTES = PREFIX_WORDS * WORD_BYTES;
-const ROOM_AT = 1;
-const VALUE_BYTES_AT = 2;
-const SLOT_AT = 3;
-const SLAB_AT = 4;
 /** Entries are word-aligned, so the lowest bit of a position can mark its cell as occupied. */
 const TAKEN = 1;
 const HALF = 16;
 const LOWER = 0xffff;
 const TWO_POW_32 = 2 ** 32;
-/** An entry has this much spare room, so that the key's next header usually fits in place. */
-const SPARE_BYTES = 6;
-
-/**
- * The argument of `set`: a key and its header, which are adjacent in `source`, the location of the value, and
- * the key's slot in its memtable. One object is reused, so that a put allocates nothing.
- */
-export class Entry {
-  source: Buffer = Buffer.alloc(0);
-  keyFrom = 0;
-  headerFrom = 0;
-  headerTo = 0;
-  modRevision = 0;
-  /** The number of the slab that holds the value, or 0 for none. */
-  slab = 0;
-  valueStart = 0;
-  valueBytes = 0;
-  /** The version is a deletion or has an empty value, so there is no value to look up. */
-  isEmpty = true;
-  slot = 0;
-}
 
 /** Every call of `value` returns this one object, so that a scan allocates nothing. */
 const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
@@ -97,8 +70,11 @@ export class HeaderCache {
   #head: number;
   /** The position at which the ring last wrapped. */
   #lapStart: number;
-  /** The size of the entries that no cell points to. It is used only until the ring first wraps. */
-  #deadBytes = 0;
+  /** See `liveBytes` and `valueBytes`. */
+  #liveBytes = 0;
+  #valueBytes = 0;
+  /** An upper bound on the size of the entries that are deletions. */
+  #deletionBytes = 0;
   #lostRevision = 0;
   /** The result of the last `find`: its index in `#cells` (-1 for a miss) and its offset in the ring. */
   #cell = -1;
@@ -121,7 +97,9 @@ export class HeaderCache {
     this.#cells.fill(0);
     this.#head = this.#ring.length;
     this.#lapStart = this.#ring.length;
-    this.#deadBytes = 0;
+    this.#liveBytes = 0;
+    this.#valueBytes = 0;
+    this.#deletionBytes = 0;
     this.#lostRevision = 0;
     this.#cell = -1;
   }
@@ -132,19 +110,54 @@ export class HeaderCache {
   }
 
   /** Returns true if storing the entry would wrap the ring for the first time. `copyTo` must be called before that. */
-  isAboutToWrap({ keyFrom, headerFrom, headerTo }: Entry): boolean {
-    if (headerFrom - keyFrom > KEY_BYTES_MAX) return false;
+  isAboutToWrap(entry: Entry): boolean {
+    if (entry.headerFrom - entry.keyFrom > KEY_BYTES_MAX) return false;
     const ringBytes = this.#ring.length;
-    return this.#head < 2 * ringBytes && this.#head + bytesFor(headerTo - keyFrom) >= 2 * ringBytes;
+    return this.#head < 2 * ringBytes && this.#head + bytesOf(entry) >= 2 * ringBytes;
   }
 
-  get isHalfDead(): boolean {
-    return 2 * this.#deadBytes >= this.#ring.length;
+  /** The size of the entries that a cell points to. Overwritten entries count until the next `dropDeletions`. */
+  get liveBytes(): number {
+    return this.#liveBytes;
   }
 
-  /** Copies the live entries into an empty cache, to grow or to drop dead entries. See `set` for `newest`. */
+  /** The size of those entries' values, if they were ever cached. */
+  get valueBytes(): number {
+    return this.#valueBytes;
+  }
+
+  /**
+   * Drops the deletions at or below `flushedRevision`, if there are many deletions, and returns whether it looked for
+   * them. Dropping one does not count as a loss, because the tables have that version (S15).
+   */
+  dropDeletions(flushedRevision: number): boolean {
+    if (this.#deletionBytes <= DELETIONS_SHARE * this.#ring.length) return false;
+    const ring = this.#ring;
+    const cells = this.#cells;
+    this.#liveBytes = 0;
+    this.#valueBytes = 0;
+    this.#deletionBytes = 0;
+    for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
+      const start = cells[cell + 1] ?? 0;
+      if (!this.#isLive(start)) continue;
+      const at = this.#atOf(start);
+      const headerFrom = this.#headerAt(at);
+      if (isDeletionAt(ring, headerFrom)) {
+        if (modRevisionOf(ring, headerFrom) <= flushedRevision) {
+          cells[cell + 1] = 0;
+          continue;
+        }
+        this.#deletionBytes += this.#entryBytes(at);
+      }
+      this.#count(at, 1);
+    }
+    return true;
+  }
+
+  /** Copies the live entries into an empty cache, to resize or to drop dead entries. See `set` for `newest`. */
   copyTo(other: HeaderCache, newest: number): void {
     other.#lostRevision = this.#lostRevision;
+    other.#deletionBytes = this.#deletionBytes;
     const ring = this.#ring;
     const cells = this.#cells;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
@@ -155,6 +168,7 @@ export class HeaderCache {
       const to = other.#take(entryBytes, newest);
       ring.copy(other.#ring, other.#atOf(to), at, at + entryBytes);
       other.#claim((cells[cell] ?? 0) | 0, to);
+      other.#count(other.#atOf(to), 1);
     }
   }
 
@@ -201,7 +215,7 @@ export class HeaderCache {
   }
 
   get headerFrom(): number {
-    return this.#at + PREFIX_BYTES + (this.#word(this.#at, 0) & LOWER);
+    return this.#headerAt(this.#at);
   }
 
   get modRevision(): number {
@@ -244,16 +258,18 @@ export class HeaderCache {
   /** Stores `entry` for the key of the last `find`. `newest` is the newest revision set in any cache. */
   set(entry: Entry, hash: number, newest: number): void {
     const { keyFrom, headerFrom, headerTo } = entry;
-    const bytes = headerTo - keyFrom;
+    const isDeletion = isDeletionAt(entry.source, headerFrom);
     if (this.#cell >= 0) {
-      if (bytes <= (this.#word(this.#at, ROOM_AT) & LOWER)) {
+      if (headerTo - keyFrom <= (this.#word(this.#at, ROOM_AT) & LOWER)) {
+        if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#at);
+        this.#valueBytes += entry.valueBytes - this.#word(this.#at, VALUE_BYTES_AT);
         this.#fill(this.#at, entry, headerFrom);
         return;
       }
-      this.#deadBytes += this.#entryBytes(this.#at);
+      this.#count(this.#at, -1);
       this.#cells[this.#cell + 1] = 0;
     }
-    const entryBytes = bytesFor(bytes);
+    const entryBytes = bytesOf(entry);
     if (headerFrom - keyFrom > KEY_BYTES_MAX || entryBytes > this.#ring.length) {
       this.#lost(entry.modRevision);
       return;
@@ -263,6 +279,18 @@ export class HeaderCache {
     const at = this.#atOf(start);
     this.#words[(at >>> WORD_SHIFT) + ROOM_AT] = entryBytes - PREFIX_BYTES;
     this.#fill(at, entry, keyFrom);
+    this.#count(at, 1);
+    if (isDeletion) this.#deletionBytes += entryBytes;
+  }
+
+  /** Adds the entry at `at` to the totals, or subtracts it. */
+  #count(at: number, sign: 1 | -1): void {
+    this.#liveBytes += sign * this.#entryBytes(at);
+    this.#valueBytes += sign * this.#word(at, VALUE_BYTES_AT);
+  }
+
+  #headerAt(at: number): number {
+    return at + PREFIX_BYTES + (this.#word(at, 0) & LOWER);
   }
 
   /** Writes the entry at `at`, copying from `from`, which skips the key if the key is already in place. */
@@ -308,8 +336,8 @@ export class HeaderCache {
     }
     if (oldestAge < Infinity) {
       const at = this.#atOf(cells[oldest + 1] ?? 0);
-      this.#deadBytes += this.#entryBytes(at);
-      this.#lost(modRevisionOf(this.#ring, at + PREFIX_BYTES + (this.#word(at, 0) & LOWER)));
+      this.#count(at, -1);
+      this.#lost(modRevisionOf(this.#ring, this.#headerAt(at)));
     }
     cells[oldest] = hash;
     cells[oldest + 1] = start | TAKEN;
@@ -367,11 +395,6 @@ export class HeaderCache {
   }
 }
 
-/** The size of an entry whose key and header take `bytes`. */
-function bytesFor(bytes: number): number {
-  return PREFIX_BYTES + aligned(bytes + SPARE_BYTES);
-}
-
-function aligned(bytes: number): number {
-  return Math.ceil(bytes / WORD_BYTES) * WORD_BYTES;
+function isDeletionAt(bytes: Buffer, headerFrom: number): boolean {
+  return ((bytes[headerFrom] ?? 0) & DELETED) !== 0;
 }

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { CACHE_BYTES_MAX, HeaderCache } from "./header-cache.js";
-import type { Entry } from "./header-cache.js";
+import { CACHE_BYTES_MAX, HeaderCache, RING_SHARE } from "./header-cache.js";
+import { bytesOf } from "./header-entry.js";
+import type { Entry } from "./header-entry.js";
 import type { ValueRef } from "./key-value-list.js";
 import type { Predecessor } from "../record/predecessor.js";
 import type { ValueSlabs } from "./value-slabs.js";
@@ -8,7 +9,12 @@ import type { Version } from "../record/version.js";
 
 /** A growing partition is rebuilt in one event-loop turn. With 10 million keys, that takes about 2 ms (C5). */
 const PARTS_MAX = 512;
+/** An index with a small limit has fewer partitions, so that each can grow to this size. */
 const PART_BYTES_MIN = 16 * 1024;
+/** The initial size of a partition. An empty index takes 1 MiB, which holds about 5,000 keys without growing. */
+const PART_BYTES_FIRST = 2 * 1024;
+/** A ring is smaller than its share by up to this much, because the table has whole buckets. */
+const ROUNDING_BYTES = 256;
 /** A full partition grows by this factor. */
 const GROWTH = 1.5;
 /** A few spares are enough, because most partitions have one of two sizes at any time. */
@@ -21,10 +27,14 @@ const SPARES_MAX = 3;
  *
  * The index grows up to a limit, after which new keys evict the oldest ones. Overwriting a key does not refresh its
  * age. Keys are partitioned by hash and each partition grows separately, so that growing never blocks for long.
+ * Deleted keys leave the index once the tables have their deletions, and the partitions then shrink.
  */
 export class HeaderIndex {
   readonly #parts: HeaderCache[];
   readonly #partBytesMax: number;
+  readonly #firstBytes: number;
+  /** The tables have every version at or below this revision. */
+  #flushedRevision: number;
   readonly #seed = randomBytes(4).readUInt32LE(0);
   #bytes: number;
   /** The hash and the partition of the key of the last `find`. */
@@ -35,12 +45,14 @@ export class HeaderIndex {
   readonly #directory: string;
 
   /** `directory` is used in error messages. */
-  constructor(bytesMax: number, directory: string) {
+  constructor(bytesMax: number, directory: string, flushedRevision = 0) {
     this.#directory = directory;
+    this.#flushedRevision = flushedRevision;
     let parts = 1;
     while (parts < PARTS_MAX && bytesMax / (2 * parts) >= PART_BYTES_MIN) parts *= 2;
     this.#partBytesMax = Math.min(Math.floor(bytesMax / parts), CACHE_BYTES_MAX);
-    const bytes = Math.min(this.#partBytesMax, PART_BYTES_MIN);
+    const bytes = Math.min(this.#partBytesMax, PART_BYTES_FIRST);
+    this.#firstBytes = bytes;
     this.#part = new HeaderCache(bytes, directory);
     this.#parts = [this.#part];
     while (this.#parts.length < parts) this.#parts.push(new HeaderCache(bytes, directory));
@@ -50,6 +62,11 @@ export class HeaderIndex {
   /** The memory allocated so far. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The approximate size of the indexed keys with their headers and values. */
+  get heldBytes(): number {
+    return this.#parts.reduce((sum, part) => sum + part.liveBytes + part.valueBytes, 0);
   }
 
   /** Looks up the key in source[from, to). The members below describe that key until the next `set`. */
@@ -105,22 +122,59 @@ export class HeaderIndex {
 
   /** Stores the latest version for the key of the last `find`. `newest` is the newest revision of any key. */
   set(entry: Entry, newest: number): void {
-    if (this.#part.isAboutToWrap(entry)) this.#renew(entry, newest);
+    if (this.#part.isAboutToWrap(entry)) this.#makeRoom(entry, newest);
     this.#part.set(entry, this.#hash, newest);
   }
 
+  /**
+   * Drops the deletions at or below `flushedRevision` and shrinks the partitions that held many (S15). It yields after
+   * each such partition, and the index may be used in between.
+   */
+  *shrink(flushedRevision: number): Generator<void, void, void> {
+    this.#flushedRevision = flushedRevision;
+    // Each partition is read when its turn comes, because a `set` may have replaced it.
+    for (const [number, part] of this.#parts.entries()) {
+      if (!part.dropDeletions(flushedRevision)) continue;
+      const bytes = this.#grownFor(GROWTH * part.liveBytes, this.#firstBytes);
+      // The new ring has room for all entries, so the newest revision is not needed.
+      if (bytes < part.bytes) this.#rebuild(number, bytes, Infinity);
+      yield;
+    }
+  }
+
   /** Rebuilds the current partition if it can drop many dead entries or is still allowed to grow. */
-  #renew({ source, keyFrom, headerFrom }: Entry, newest: number): void {
+  #makeRoom(entry: Entry, newest: number): void {
     const part = this.#part;
-    const bytes = part.isHalfDead ? part.bytes : Math.min(Math.ceil(GROWTH * part.bytes), this.#partBytesMax);
-    if (bytes === part.bytes && !part.isHalfDead) return;
-    const renewed = this.#empty(bytes);
-    part.copyTo(renewed, newest);
+    part.dropDeletions(this.#flushedRevision);
+    const isHalfDead = 2 * part.liveBytes <= part.ring.length;
+    const bytes = this.#grownFor(
+      part.liveBytes + bytesOf(entry),
+      isHalfDead ? part.bytes : this.#grown(part.bytes),
+    );
+    if (bytes > part.bytes || isHalfDead)
+      this.#part = this.#rebuild(this.#hash & (this.#parts.length - 1), bytes, newest);
+    // The key's own entry may have been moved or dropped.
+    this.#part.find(entry.source, entry.keyFrom, entry.headerFrom, this.#hash);
+  }
+
+  /** Returns the first size from `bytes` on whose ring holds `ringBytes`, or the limit. */
+  #grownFor(ringBytes: number, bytes: number): number {
+    const fits = RING_SHARE * bytes > ringBytes + ROUNDING_BYTES;
+    return fits || bytes === this.#partBytesMax ? bytes : this.#grownFor(ringBytes, this.#grown(bytes));
+  }
+
+  #grown(bytes: number): number {
+    return Math.min(Math.ceil(GROWTH * bytes), this.#partBytesMax);
+  }
+
+  #rebuild(number: number, bytes: number, newest: number): HeaderCache {
+    const part = this.#parts[number] as HeaderCache;
+    const rebuilt = this.#empty(bytes);
+    part.copyTo(rebuilt, newest);
     this.#keepSpare(part);
-    this.#parts[this.#hash & (this.#parts.length - 1)] = renewed;
+    this.#parts[number] = rebuilt;
     this.#bytes += bytes - part.bytes;
-    this.#part = renewed;
-    renewed.find(source, keyFrom, headerFrom, this.#hash);
+    return rebuilt;
   }
 
   #empty(bytes: number): HeaderCache {

@@ -1,8 +1,10 @@
 import { undoneVersion } from "../bytes/errors.js";
 import { Scratch } from "../bytes/scratch.js";
+import { performance } from "../bytes/timers.js";
+import { nextTurn } from "../bytes/turns.js";
 import type { PlacedPut } from "./change-memory.js";
 import type { Database } from "../disk/database.js";
-import { Entry, KEY_BYTES_MAX } from "./header-cache.js";
+import { Entry, KEY_BYTES_MAX } from "./header-entry.js";
 import { HeaderIndex } from "./header-index.js";
 import { Predecessor } from "../record/predecessor.js";
 import type { ValueRef } from "./key-value-list.js";
@@ -23,6 +25,10 @@ const KEY = new Scratch();
 const RECORD_KEY = new Scratch();
 /** A numbered key, such as the key of a stream chunk, ends with a zero byte and 16 digits. */
 const NUMBER_BYTES = 17;
+/** The time that `shrink` may use per event-loop turn (C5). */
+const SHRINKING_TURN_MS = 2;
+/** Slabs also hold overwritten values. At this multiple of the live data, 1 in 3,000 random keys has left the cache. */
+const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;
 const NO_SLAB = { slab: 0, start: 0 };
 
@@ -36,7 +42,7 @@ const NO_SLAB = { slab: 0, start: 0 };
  * Numbered keys written with `putNew` bypass the index. There are millions of them, they are rarely looked up, and
  * indexing would double the cost of their puts. While such a key is unflushed, a miss on any numbered key also searches
  * the memtables. The index may still hold a garbage-collected deletion of such a key, so a flushed deletion of a
- * numbered key is treated as a miss.
+ * numbered key is treated as a miss. Deleting a numbered key that is not in the index bypasses the index too.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -50,8 +56,8 @@ export class LatestVersions {
   readonly before = new Predecessor();
   readonly #header = new Predecessor();
   #slotBefore: number | null = null;
-  /** True if the next version passed to `add` must bypass the index. */
-  #leavesOut = false;
+  /** The kinds of version that bypass the index if they are passed to `add` next. */
+  #leavesOut: "none" | "deletion" | "any" = "none";
   /** The revision of the last version that bypassed the index. */
   #leftOutRevision = 0;
 
@@ -61,7 +67,7 @@ export class LatestVersions {
     { slabs, memtables }: { readonly slabs: ValueSlabs; readonly memtables: Memtables },
   ) {
     this.#database = database;
-    this.#index = new HeaderIndex(indexBytesMax, database.location);
+    this.#index = new HeaderIndex(indexBytesMax, database.location, memtables.flushedRevision);
     this.#slabs = slabs;
     this.#memtables = memtables;
   }
@@ -97,12 +103,13 @@ export class LatestVersions {
     const memtables = this.#memtables;
     const { before } = this;
     this.#slotBefore = null;
-    this.#leavesOut = false;
+    this.#leavesOut = "none";
     if (index.find(keySource, keyFrom, keyTo)) {
       index.readInto(before);
       if (memtables.keepsSlot(before.modRevision)) this.#slotBefore = index.slot;
       if (before.version > 0 || !this.#mayBeOutdated(keySource, keyFrom, keyTo)) return;
     }
+    if (isNumbered(keySource, keyFrom, keyTo)) this.#leavesOut = "deletion";
     const found = this.#findUnindexed(put);
     if (found === null) {
       before.clear();
@@ -121,7 +128,7 @@ export class LatestVersions {
     }
     this.before.clear();
     this.#slotBefore = null;
-    this.#leavesOut = true;
+    this.#leavesOut = "any";
   }
 
   /** Returns true if the deletion just found in the index may have been collected and its key rewritten by `putNew`. */
@@ -137,7 +144,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A held key already has a version, so `putNew` cannot have written it since.
+      // A version that bypasses the index ends the hold on its key, so a held version is the latest.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
@@ -152,7 +159,8 @@ export class LatestVersions {
   add(put: PlacedPut, next: NextVersion, marks: CheckpointMarks): void {
     const memtables = this.#memtables;
     const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
-    if (this.#leavesOut) {
+    if (this.#leavesOut === "any" || (this.#leavesOut === "deletion" && !next.isPut)) {
+      if (!next.isPut && this.#held.size > 0) this.#held.delete(keyOf(put).toString("latin1"));
       this.#leftOutRevision = next.modRevision;
       return;
     }
@@ -169,6 +177,20 @@ export class LatestVersions {
     entry.isEmpty = last.to === last.valueFrom;
     entry.slot = slot;
     this.#index.set(entry, next.modRevision);
+  }
+
+  /**
+   * Frees the memory of deleted keys and overwritten values, after a memtable of `flushedBytes` was flushed (S15). A
+   * busy store keeps slabs for two such memtables, because it would only have to allocate them again.
+   */
+  async shrink(flushedBytes: number): Promise<void> {
+    const steps = this.#index.shrink(this.#memtables.flushedRevision);
+    for (let beganMs = performance.now(); steps.next().done !== true;) {
+      if (performance.now() - beganMs < SHRINKING_TURN_MS) continue;
+      await nextTurn();
+      beganMs = performance.now();
+    }
+    this.#slabs.evictDownTo(CACHED_PER_HELD_BYTE * this.#index.heldBytes + 2 * flushedBytes);
   }
 
   /**

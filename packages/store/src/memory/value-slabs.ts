@@ -105,6 +105,17 @@ export class ValueSlabs {
     return 2 * number < this.#first + this.#next - 1;
   }
 
+  /** Evicts the oldest slabs until the rest fit in `bytes`. The newest slab always stays. */
+  evictDownTo(bytes: number): void {
+    while (this.#bytes > bytes && this.#first < this.#next - 1) {
+      const oldest = this.#slabs.get(this.#first) as Slab;
+      this.#bytes -= oldest.bytes.length;
+      this.#slabs.delete(this.#first);
+      this.#first += 1;
+      this.release(oldest);
+    }
+  }
+
   #withRoom(open: OpenSlab, bytes: number): OpenSlab {
     if (open.used + bytes > open.slab.bytes.length) {
       this.release(open.slab);
@@ -131,13 +142,7 @@ export class ValueSlabs {
     this.#slabs.set(number, slab);
     this.hold(slab);
     this.#bytes += slab.bytes.length;
-    while (this.#bytes > this.#bytesMax && this.#first < number) {
-      const oldest = this.#slabs.get(this.#first) as Slab;
-      this.#bytes -= oldest.bytes.length;
-      this.#slabs.delete(this.#first);
-      this.#first += 1;
-      this.release(oldest);
-    }
+    this.evictDownTo(this.#bytesMax);
     return number;
   }
 }

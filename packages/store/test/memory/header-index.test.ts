@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { byTier, itLong } from "@raftkv/kit";
-import { Entry, HeaderCache } from "../../dist/memory/header-cache.js";
+import { HeaderCache } from "../../dist/memory/header-cache.js";
+import { Entry } from "../../dist/memory/header-entry.js";
 import { HeaderIndex } from "../../dist/memory/header-index.js";
 import { ROOT_NUMBERS_MAX, encodeHeader, headerBytesMax } from "../../dist/record/record.js";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
@@ -231,7 +232,7 @@ describe("Headers that are kept without their values", () => {
   it("take memory as keys come, and nearly all stay while there is more", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const begun = index.bytes;
-    expect(begun).to.be.at.most(2 ** 23);
+    expect(begun).to.be.at.most(2 ** 20);
     for (let i = 0; i < 200_000; i++) tell(index, usualHeader(i));
     expect(index.bytes).to.be.above(1.2 * begun);
     expect(index.bytes / 200_000).to.be.below(150);
@@ -243,6 +244,15 @@ describe("Headers that are kept without their values", () => {
       if (found.modRevision !== usualHeader(i).modRevision) expect.fail(`key ${i} has another's header`);
     }
     expect(kept).to.be.above(196_000);
+  });
+
+  it("S15: stay, and so do later ones, when a key is longer than the whole ring of a new index", () => {
+    const index = new HeaderIndex(30_000, "a test");
+    const roots = Array.from({ length: 300 }, () => 2 ** 40);
+    const long = { ...usualHeader(0), key: "k".repeat(1_024), roots };
+    const headers = [long, ...Array.from({ length: 50 }, (_, i) => usualHeader(i))];
+    for (const header of headers) tell(index, header);
+    expect(headers.filter(({ key }) => told(index, key) === null)).to.deep.equal([]);
   });
 
   it("take no memory for keys that are too long to be kept", () => {
@@ -262,11 +272,10 @@ describe("Headers that are kept without their values", () => {
       const index = new HeaderIndex(2 ** 30, "a test");
       const numbers = Array.from({ length: 20 }, () => 2 ** 30);
       const roots = (count: number): number[] => numbers.slice(0, 2 * count);
-      const begun = index.bytes;
       for (let round = 0; round < 20; round++)
         for (let i = 0; i < 20_000; i++)
           tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
-      expect(index.bytes).to.be.below(1.4 * begun);
+      expect(index.bytes).to.be.below(1.4 * 2 ** 23);
       for (let i = 0; i < 20_000; i += 100)
         expect(told(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
     },

@@ -1,12 +1,14 @@
 import { mutant, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { MUTANTS_OF_CHECKS } from "./checks.js";
+import { MUTANTS_OF_MEMORY } from "./memory.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
 import { MUTANTS_OF_TWO } from "./two-at-once.js";
 
 /** At least one for each rule S that is the store's own; S10 has the snapshots' tests. */
 export const MUTANTS: readonly Mutant[] = [
   ...MUTANTS_OF_CHECKS,
+  ...MUTANTS_OF_MEMORY,
   ...MUTANTS_OF_TABLES,
   ...MUTANTS_OF_TWO,
   mutant(

@@ -1,0 +1,49 @@
+// The layout of an entry in a `HeaderCache`.
+
+/** Longer keys are not cached: they are rare, and each would evict many others. */
+export const KEY_BYTES_MAX = 1_024;
+export const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
+/**
+ * An entry begins with six words, followed by the key and the header:
+ *
+ *     0     length of the key (lower half) and of the header (upper half)
+ *     1     room for key and header (lower half), offset of the value in its slab (upper half)
+ *     2     length of the value
+ *     3     the key's slot in its memtable
+ *     4, 5  number of the slab, lower word first
+ *
+ * The slab's number needs two words: each large value that is read gets a slab, so 2^32 are used within
+ * weeks.
+ */
+const PREFIX_WORDS = 6;
+export const PREFIX_BYTES = PREFIX_WORDS * WORD_BYTES;
+export const ROOM_AT = 1;
+export const VALUE_BYTES_AT = 2;
+export const SLOT_AT = 3;
+export const SLAB_AT = 4;
+/** An entry has this much spare room, so that the key's next header usually fits in place. */
+const SPARE_BYTES = 6;
+
+/**
+ * The argument of `HeaderCache.set`: a key and its header, which are adjacent in `source`, the location of the value, and
+ * the key's slot in its memtable. One object is reused, so that a put allocates nothing.
+ */
+export class Entry {
+  source: Buffer = Buffer.alloc(0);
+  keyFrom = 0;
+  headerFrom = 0;
+  headerTo = 0;
+  modRevision = 0;
+  /** The number of the slab that holds the value, or 0 for none. */
+  slab = 0;
+  valueStart = 0;
+  valueBytes = 0;
+  /** The version is a deletion or has an empty value, so there is no value to look up. */
+  isEmpty = true;
+  slot = 0;
+}
+
+/** Returns the size of the entry in the cache, with its spare room. */
+export function bytesOf({ keyFrom, headerTo }: Entry): number {
+  return PREFIX_BYTES + Math.ceil((headerTo - keyFrom + SPARE_BYTES) / WORD_BYTES) * WORD_BYTES;
+}

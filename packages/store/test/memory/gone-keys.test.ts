@@ -1,0 +1,169 @@
+import { expect } from "chai";
+import type { MutationBatch, Store } from "@raftkv/store";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { expectContents } from "../support/expect-contents.js";
+import { whenCollected } from "../support/expect-records.js";
+import { applyTo, durableNow, modelOf, openWithGroup } from "../support/log.js";
+import type { Operation } from "../support/model.js";
+import { withSeeds } from "../support/random.js";
+
+/** An index with this limit has one partition, which starts at 2 KiB. */
+const ONE_PART = { headerBytesMax: 30_000 };
+const VALUE = Buffer.alloc(100, "v");
+const EVERYTHING = { start: Buffer.alloc(0), end: null };
+
+const plain = (number: number): Buffer => Buffer.from(`key-${number}`);
+const numbered = (number: number): Buffer => Buffer.from(`s\0${String(number).padStart(16, "0")}`);
+const keysFrom = (from: number, count: number, keyOf = plain): Buffer[] =>
+  Array.from({ length: count }, (_, at) => keyOf(from + at));
+const indexBytes = async (store: Store): Promise<number> => (await store.sizes()).headerBytes;
+
+async function entry(store: Store, write: (batch: MutationBatch) => unknown): Promise<void> {
+  const batch = store.beginBatch();
+  batch.beginEntry(store.applied.index + 1, 1);
+  write(batch);
+  await store.applyMutationsRaft(batch);
+}
+
+const putAll = (store: Store, keys: readonly Buffer[], value = VALUE): Promise<void> =>
+  entry(store, (batch) => keys.map((key) => batch.put(key, value)));
+const deleteAll = (store: Store, keys: readonly Buffer[]): Promise<void> =>
+  entry(store, (batch) => keys.map((key) => batch.delete(key)));
+
+describe("The store's memory", () => {
+  let directory: string;
+  let store: Store;
+  const open = async (options = {}): Promise<void> => {
+    store = await openWithGroup(directory, options);
+  };
+  const reopen = async (options = {}): Promise<void> => {
+    await store.close({ checkpoint: durableNow });
+    await open(options);
+  };
+
+  beforeEach(async () => {
+    directory = await makeDirectory();
+  });
+
+  afterEach(async () => {
+    await store.close();
+    await removeDirectories();
+  });
+
+  it("S15: starts with an index of 1 MiB, which 2,000 keys hardly enlarge", async () => {
+    await open();
+    expect(await store.sizes()).to.include({ headerBytes: 2 ** 20, cachedBytes: 0 });
+    await putAll(store, keysFrom(0, 2_000));
+    expect(await indexBytes(store)).to.be.below(1.05 * 2 ** 20);
+  });
+
+  for (const isCompacted of [false, true]) {
+    it(`S15: gives back the index of deleted keys, ${isCompacted ? "with" : "without"} compaction`, async () => {
+      await open({ headerBytesMax: 2 ** 20 });
+      const empty = await indexBytes(store);
+      for (let round = 0; round < 3; round++) {
+        const keys = keysFrom(round * 6_000, 6_000);
+        await putAll(store, keys);
+        const putAt = store.revision;
+        expect(await indexBytes(store)).to.be.above(3 * empty);
+        await deleteAll(store, keys.slice(10));
+        if (isCompacted) await entry(store, (batch) => batch.compact(batch.revision));
+        await store.checkpoint(durableNow);
+        if (isCompacted) await whenCollected(store);
+        expect(await indexBytes(store)).to.equal(empty);
+        expect(store.get(keys[0] as Buffer)).to.include({ modRevision: putAt });
+        expect(store.get(keys[10] as Buffer)).to.equal(null);
+        if (!isCompacted)
+          expect(store.get(keys[10] as Buffer, { revision: putAt })?.value).to.deep.equal(VALUE);
+      }
+    });
+  }
+
+  it("S15: does not grow when deleted keys are read after a restart", async () => {
+    const keys = keysFrom(0, 500);
+    await open(ONE_PART);
+    await putAll(store, keys);
+    await deleteAll(store, keys);
+    await reopen(ONE_PART);
+    const empty = await indexBytes(store);
+    for (const key of keys) expect(store.get(key)).to.equal(null);
+    expect(await indexBytes(store)).to.equal(empty);
+  });
+
+  it("S15: keeps a deletion in the index until the tables have it", async () => {
+    const keys = keysFrom(0, 100);
+    await open(ONE_PART);
+    await putAll(store, keys);
+    await store.checkpoint(durableNow);
+    await deleteAll(store, keys);
+    // These puts make the index look for deletions to drop.
+    await putAll(store, keysFrom(100, 150));
+    for (const key of keys) expect(store.get(key)).to.equal(null);
+  });
+
+  it("S15: does not index trimmed chunks, and sees their deletions although the chunks were loaded", async () => {
+    await open(ONE_PART);
+    const keys = keysFrom(0, 200, numbered);
+    await putAll(store, keys);
+    await reopen(ONE_PART);
+    const empty = await indexBytes(store);
+    await store.rangeForEntry({ range: EVERYTHING, keysOnly: true });
+    await entry(store, (batch) => {
+      for (const key of keys) expect([batch.delete(key), batch.delete(key)]).to.deep.equal([true, false]);
+    });
+    expect(await store.sizes()).to.include({ keys: 0, headerBytes: empty });
+    for (const key of keys) expect(store.get(key)).to.equal(null);
+  });
+
+  it("S15: evicts overwritten and deleted values at a flush, and keeps as many as are live", async () => {
+    const [keys, value] = [keysFrom(0, 200), Buffer.alloc(4_000, "v")];
+    const liveBytes = keys.length * value.length;
+    const flushLittle = async (): Promise<void> => {
+      await store.checkpoint(durableNow);
+      await putAll(store, [plain(-1)]);
+      await store.checkpoint(durableNow);
+    };
+    await open();
+    for (let round = 0; round < 20; round++) await putAll(store, keys, value);
+    await store.checkpoint(durableNow);
+    expect(store.cachedBytes, "a busy store keeps its slabs").to.be.above(20 * liveBytes);
+    await flushLittle();
+    expect(store.cachedBytes).to.be.within(7 * liveBytes, 9 * liveBytes);
+    await deleteAll(store, keys);
+    await flushLittle();
+    expect(store.cachedBytes).to.be.below(liveBytes / 4);
+  });
+
+  it("S15: shrinks without changing any read, now or at an old revision", async () => {
+    await withSeeds(2, async (random) => {
+      directory = await makeDirectory();
+      const options = { headerBytesMax: random.pick([3_000, 30_000]), memtableBytesMax: 8_000 };
+      const keys = [...keysFrom(0, 100), ...keysFrom(0, 30, numbered)];
+      const log: Operation[] = [];
+      await open(options);
+      for (let wave = 0; wave < 8; wave++) {
+        for (let i = 0; i < 200; i++) {
+          const key = random.pick(keys);
+          const isPut = random.chance(wave % 2 === 0 ? 0.9 : 0.1);
+          log.push(
+            isPut
+              ? { kind: "put", key, value: Buffer.alloc(100, `${i}`), lease: 0 }
+              : { kind: "delete", key },
+          );
+          if (random.chance(0.1)) await applyTo(store, log, log.length);
+        }
+        if (random.chance(0.3)) log.push({ kind: "compact", behind: random.below(100) });
+        await applyTo(store, log, log.length);
+        if (random.chance(0.5)) await store.checkpoint(durableNow);
+        else if (random.chance(0.3)) await reopen(options);
+        const model = modelOf(log);
+        await expectContents(store, model, random);
+        for (const key of keys) {
+          const revision = store.revision - random.below(store.revision - store.compactionFloor);
+          expect(store.get(key, { revision })).to.deep.equal(model.get(key, revision));
+        }
+      }
+      await store.close();
+    });
+  });
+});
