@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { NewerFormatError } from "@raftkv/fsm";
 import type { StoreFailedError } from "@raftkv/store";
 import { Raft, groupId, logIndex } from "raft-ts";
+import { storeBufferSizes } from "../settings/memory-limit.js";
 import type { RaftRestart } from "raft-ts";
 import { createDirectory, isWitness } from "../data-dir/identity.js";
 import { DataDirectoryError } from "../base/errors.js";
@@ -75,6 +76,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     mode: options.fsmSyncMode,
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
+    ...storeBufferSizes(),
     // A newer format does not mean that the store is broken, so the format error is reported instead.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),

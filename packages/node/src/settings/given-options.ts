@@ -3,6 +3,7 @@ import type { ETCD_KNOBS } from "./etcd-knobs.js";
 import type { HTTP2_KNOBS } from "./http2-knobs.js";
 import { KNOBS } from "./knobs.js";
 import type { KnobName, KnobValues } from "./knobs.js";
+import { defaultOf } from "./memory-limit.js";
 import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./stream-knobs.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
@@ -33,6 +34,6 @@ const OPTION_NAMES = [
 export function withDefaults(given: GivenNodeOptions): NodeOptions {
   warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
-  const knobs = Object.fromEntries(names.map((name) => [name, given[name] ?? KNOBS[name].default]));
+  const knobs = Object.fromEntries(names.map((name) => [name, given[name] ?? defaultOf(name)]));
   return { ...given, ...(knobs as KnobValues) };
 }

@@ -6,6 +6,7 @@ import { HOST_PORT_ALLOWED, formatHostPort, isLoopback, isWildcard, parseHostPor
 import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knob.js";
 import { KNOBS } from "./knobs.js";
+import { defaultOf } from "./memory-limit.js";
 import type { KnobName, KnobValues } from "./knobs.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
@@ -117,7 +118,8 @@ function readKnobs(settings: Settings): KnobValues {
   const values: Partial<Record<KnobName, number>> = {};
   for (const name of Object.keys(KNOBS) as KnobName[]) {
     const knob = KNOBS[name];
-    values[name] = settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ?? knob.default;
+    values[name] =
+      settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ?? defaultOf(name);
   }
   const knobs = values as KnobValues;
   if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;

@@ -1,0 +1,50 @@
+import { MIB } from "./knob.js";
+import { KNOBS } from "./knobs.js";
+import type { KnobName } from "./knobs.js";
+
+/** The largest share of a memory limit that each cache takes by default. */
+const SHARES: Partial<Record<KnobName, number>> = {
+  storeHeaderBytes: 1 / 8,
+  storeCacheBytes: 1 / 16,
+  walMemtableBytes: 1 / 64,
+};
+const MEMTABLE_SHARE = 1 / 16;
+const BLOCK_CACHE_SHARE = 1 / 64;
+/** At this limit the two shares above reach the store's own defaults. */
+const ROOMY_BYTES = 1024 * MIB;
+/** Below this limit, the garbage that a lazy collector leaves would be a large part of the memory. */
+const TIGHT_BYTES = 512 * MIB;
+
+/**
+ * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js documents 0 for no limit, but
+ * reports 2^64 or nearly 2^63 in a cgroup without one. Every share of such a number exceeds the usual defaults.
+ */
+function limitBytes(): number {
+  const bytes = process.constrainedMemory();
+  return bytes > 0 ? bytes : Infinity;
+}
+
+/** Returns true if the memory limit is so small that saving memory matters more than saving CPU time. */
+export function isMemoryTight(): boolean {
+  return limitBytes() < TIGHT_BYTES;
+}
+
+/** Returns a knob's default, which for a cache is lower under a small memory limit. */
+export function defaultOf(name: KnobName): number {
+  const share = SHARES[name];
+  const usual = KNOBS[name].default;
+  return share === undefined ? usual : Math.min(usual, Math.floor(share * limitBytes()));
+}
+
+/** Returns the sizes of the store's buffers that have no setting, if the memory limit is too small for their defaults. */
+export function storeBufferSizes(): {
+  readonly memtableBytesMax?: number;
+  readonly blockCacheBytes?: number;
+} {
+  const bytes = limitBytes();
+  if (bytes >= ROOMY_BYTES) return {};
+  return {
+    memtableBytesMax: Math.floor(MEMTABLE_SHARE * bytes),
+    blockCacheBytes: Math.floor(BLOCK_CACHE_SHARE * bytes),
+  };
+}
