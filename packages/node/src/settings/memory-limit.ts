@@ -14,6 +14,8 @@ const BLOCK_CACHE_SHARE = 1 / 64;
 const ROOMY_BYTES = 1024 * MIB;
 /** Below this limit, the garbage that a lazy collector leaves would be a large part of the memory. */
 const TIGHT_BYTES = 512 * MIB;
+/** Node.js itself takes much of such a limit, so no cache gets more than this share. */
+const TIGHT_SHARE_MAX = 1 / 16;
 
 /**
  * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js documents 0 for no limit, but
@@ -33,7 +35,11 @@ export function isMemoryTight(): boolean {
 export function defaultOf(name: KnobName): number {
   const share = SHARES[name];
   const usual = KNOBS[name].default;
-  return share === undefined ? usual : Math.min(usual, Math.floor(share * limitBytes()));
+  if (share === undefined) return usual;
+  return Math.min(
+    usual,
+    Math.floor((isMemoryTight() ? Math.min(share, TIGHT_SHARE_MAX) : share) * limitBytes()),
+  );
 }
 
 /** Returns the sizes of the store's buffers that have no setting, if the memory limit is too small for their defaults. */

@@ -26,7 +26,7 @@ describe("Under a memory limit", () => {
 
   it("S15: the caches take a share of the limit by default", () => {
     limitTo(256 * MIB);
-    const sizes = { storeHeaderBytes: 32 * MIB, storeCacheBytes: 16 * MIB, walMemtableBytes: 4 * MIB };
+    const sizes = { storeHeaderBytes: 16 * MIB, storeCacheBytes: 16 * MIB, walMemtableBytes: 4 * MIB };
     expect(parsed()).to.include(sizes);
     const { storeHeaderBytes: _, ...others } = parsed();
     expect(withDefaults(others as NodeOptions)).to.include(sizes);

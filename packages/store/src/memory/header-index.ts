@@ -17,6 +17,8 @@ const PART_BYTES_FIRST = 2 * 1024;
 const ROUNDING_BYTES = 256;
 /** A full partition grows by this factor. */
 const GROWTH = 1.5;
+/** A small partition grows faster, because allocating it costs more than its unused space does. */
+const SMALL_GROWTH = 3;
 /** A few spares are enough, because most partitions have one of two sizes at any time. */
 const SPARES_MAX = 3;
 
@@ -164,7 +166,7 @@ export class HeaderIndex {
   }
 
   #grown(bytes: number): number {
-    return Math.min(Math.ceil(GROWTH * bytes), this.#partBytesMax);
+    return Math.min(Math.ceil((bytes < PART_BYTES_MIN ? SMALL_GROWTH : GROWTH) * bytes), this.#partBytesMax);
   }
 
   #rebuild(number: number, bytes: number, newest: number): HeaderCache {
