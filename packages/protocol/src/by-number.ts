@@ -1,14 +1,13 @@
 const SLOTS_MIN = 64;
-/** 2^32 divided by the golden ratio. It scatters consecutive ids, which would form long runs and slow down deletion. */
+/** 2^32 divided by the golden ratio. Multiplying by it scatters consecutive ids, which keeps probe sequences short. */
 const SPREAD = 0x9e37_79b1;
 
 /**
- * A hash map from ids to short-lived objects such as in-flight requests. It uses linear probing and is at most half
- * full.
+ * A hash map from ids to short-lived objects such as in-flight requests. It uses linear probing.
  *
- * V8's `Map` keeps such objects alive for seconds. It allocates a new table whenever deleted entries fill the old one,
- * and links the old table to the new one for the sake of iterators. Once one table is in the old generation, it retains
- * all later tables and their contents. With 256 puts in flight, a minor GC then takes 18 ms instead of 2.
+ * V8's `Map` would keep such objects alive for seconds. A `Map` allocates a new table whenever deleted entries fill the
+ * current one, and the old table points to the new one. Once an old table has been promoted, it keeps all later tables
+ * and their contents alive until a full GC. With 256 puts in flight, a minor GC then takes 18 ms instead of 2.
  */
 export class ByNumber<T extends object> {
   #numbers = new Float64Array(SLOTS_MIN);
@@ -31,12 +30,10 @@ export class ByNumber<T extends object> {
     if (this.#size * 2 > this.#items.length) this.#resize(this.#items.length * 2);
   }
 
-  /** Returns false if the number was not in the map. */
   delete(number: number): boolean {
     return this.take(number) !== undefined;
   }
 
-  /** Removes and returns an item. */
   take(number: number): T | undefined {
     const slot = this.#slotOf(number);
     const item = this.#items[slot];

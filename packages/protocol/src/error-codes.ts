@@ -353,8 +353,8 @@ export type ErrorCode = keyof typeof ERRORS;
 export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
- * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the fact. Older clients close
- * the connection on an unknown code number, but ignore the fact of INVALID_ARGUMENT.
+ * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the numeric detail. An old
+ * client would close the connection on an unknown code number, but it ignores the detail of INVALID_ARGUMENT.
  */
 export const MARKED_CODES: readonly ErrorCode[] = [
   "UNKNOWN_GROUP",
@@ -363,7 +363,6 @@ export const MARKED_CODES: readonly ErrorCode[] = [
   "PERMISSION_DENIED",
 ];
 
-/** `ERRORS` with its literal types widened. */
 const KINDS: Readonly<Record<ErrorCode, ErrorKind>> = ERRORS;
 const CODE_OF_WIRE = new Map<number, ErrorCode>();
 for (const code of Object.keys(KINDS) as ErrorCode[]) {

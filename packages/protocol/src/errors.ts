@@ -2,10 +2,7 @@ import { types } from "node:util";
 import { kindOfErrorCode } from "./error-codes.js";
 import type { ErrorCode } from "./error-codes.js";
 
-/**
- * A node's belief about which node is the leader. At most one server leads in a term (§5.2 of the Raft paper), so the
- * hint with the higher term wins.
- */
+/** The leader according to one node. If two hints differ, the one with the higher term is newer (Raft paper, §5.2). */
 export interface LeaderHint {
   readonly name: string;
   /** The leader's client address, `host:port`. */
@@ -38,7 +35,7 @@ export interface ErrorFacts {
   readonly cause?: unknown;
 }
 
-/** A program may load two copies of this package. Registered symbols are shared by all copies and vm contexts. */
+/** A program may load two copies of this package. These registered symbols identify errors from either copy. */
 const IS_RAFTKV_ERROR = Symbol.for("raftkv.RaftKvError");
 const IS_PROTOCOL_ERROR = Symbol.for("raftkv.ProtocolError");
 
@@ -90,7 +87,7 @@ export class RaftKvError extends Error {
     this.endpoints = facts.endpoints ?? [];
   }
 
-  /** Makes `instanceof` recognize errors from other copies of this package. Other subclasses are unaffected. */
+  /** Makes `instanceof RaftKvError` and `instanceof ProtocolError` accept errors from other copies of this package. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
     if (typeof value !== "object" || value === null) return false;

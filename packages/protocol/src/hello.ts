@@ -36,7 +36,6 @@ export const HELLO_BYTES_MAX = 4096;
 
 const MAGIC = "raftkv";
 
-/** The order of the limits in a welcome. */
 const LIMITS_IN_ORDER = [
   "frameBytes",
   "frameRequests",
@@ -55,7 +54,7 @@ export interface Hello {
   readonly clusterId: string | null;
   /** The client's name in the node's logs. */
   readonly clientName: string;
-  /** The ticket of an earlier login. If the node accepts it, the welcome says so and no login is needed. */
+  /** The ticket from an earlier login. If the node accepts it, the client need not log in again. */
   readonly ticket?: string;
 }
 
@@ -82,7 +81,6 @@ export interface Refusal {
   readonly error: RaftKvError;
 }
 
-/** The node's description of itself in a welcome. */
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly nodeName: string;

@@ -1,16 +1,17 @@
-// A key's lease number falls in one of three ranges, which docs/internals/command-format.md describes.
+// A key's lease number is an ordinary lease id below 2^51, the key's own expiry time from 2^51 on, or the hash of a
+// large lease id from 2^52 on. See docs/internals/command-format.md.
 
 const DUE_MARKS_FROM = 2 ** 51;
 const HANDLES_FROM = 2 ** 52;
 
-/** Returns the lease that clients see. A key's own expiry time is stored as a lease number, and is shown as 0. */
+/** Returns the lease that clients see. A key with its own expiry time appears to have no lease. */
 export function shownLease(lease: number): number {
   return lease >= DUE_MARKS_FROM && lease < HANDLES_FROM ? 0 : lease;
 }
 
 /**
- * Maps a 64-bit lease id to its internal number. The mapping depends only on the id, so it also works on a node that
- * has not applied the grant yet. If two ids collide, the second cannot be granted while the first exists.
+ * Maps a 64-bit lease id to its lease number. The mapping needs no state, so it also works on a node that has not
+ * applied the grant yet. If two ids get the same number, only one of those leases can exist at a time.
  */
 export function leaseOfId(id: bigint): number {
   if (id >= 0n && id < BigInt(DUE_MARKS_FROM)) return Number(id);

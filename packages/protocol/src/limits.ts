@@ -1,16 +1,14 @@
 import { RaftKvError } from "./errors.js";
 
-/** A node's limits (C7). The welcome includes them, so that clients can reject an oversized request before sending. */
+/** A node's limits (C7). Clients receive them on connecting, and can reject an oversized request before sending it. */
 export interface Limits {
   /** The size of one message in either direction. It must fit the largest request. */
   readonly frameBytes: number;
-  /** The number of requests plus their operations in one message. A lone request may always have `operationsInTxn`. */
+  /** The number of requests and nested operations in one message. One request may always reach `operationsInTxn`. */
   readonly frameRequests: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
-  /**
-   * The number of compares and operations in a transaction, across all branches. It also limits leases per keep-alive.
-   */
+  /** The number of compares and operations in a whole transaction, and the number of leases in a keep-alive. */
   readonly operationsInTxn: number;
   readonly watchesPerConnection: number;
   /** The number of keys in one range reply. Clients fetch the rest in further pages. */
@@ -34,9 +32,8 @@ export function appendLimitsOf(limits: Limits): AppendLimits {
   return limits.append ?? DEFAULT_APPEND_LIMITS;
 }
 
-/** Fences are short because every stream's fence is kept in the state machine's in-memory metadata. */
+/** Fences and stream names are short because the state machine keeps them all in memory. */
 export const FENCE_BYTES_MAX = 256;
-/** Stream names are kept in the same metadata. */
 export const STREAM_NAME_BYTES_MAX = 1024;
 
 export const DEFAULT_LIMITS: Limits = {
@@ -58,7 +55,7 @@ export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;
 /** Deadlines become timers, and a timer of 2^31 ms or more fires immediately (J). */
 export const DEADLINE_MS_MAX = 2 ** 31 - 1;
 
-/** An upper bound on the size of a put, get or range without its keys and value, including the enclosing frame. */
+/** An upper bound on the size of a frame with one put, get or range, not counting the keys and the value. */
 export const REQUEST_OVERHEAD_BYTES = 128;
 
 const FRAME_BYTES_MAX = 2 ** 30;

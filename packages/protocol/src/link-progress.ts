@@ -1,10 +1,9 @@
-/** The byte counters of a Node.js socket. */
 export interface ByteCounts {
   readonly bytesWritten?: number;
   readonly writableLength?: number;
 }
 
-/** A socket's internal handle, which Node.js also uses to detect activity. Under TLS, `_parent` is the TCP handle. */
+/** The internal handle of a Node.js socket. Under TLS, `_parent` is the TCP handle. */
 interface Handle {
   readonly writeQueueSize?: number;
   readonly _parent?: Handle;
@@ -17,8 +16,8 @@ function leftOf(handle: Handle | null | undefined): number | undefined {
 }
 
 /**
- * Detects, by polling, whether written data is still draining. On a slow link a ping queues behind that data, so a
- * missing pong does not prove that the peer is gone.
+ * Detects, by polling, whether a socket's written data is still draining. On a slow link, a ping waits behind that
+ * data, so a missing pong does not prove that the peer is gone.
  */
 export class LinkProgress {
   /** The bytes of completed writes at the last poll, or null if no write was pending then. */
@@ -26,8 +25,8 @@ export class LinkProgress {
   #left = 0;
 
   /**
-   * Returns whether a write backlog has shrunk since the last call. Writes without a backlog prove nothing, because the
-   * OS buffers them even if the peer is dead.
+   * Returns whether a write backlog has shrunk since the last call. A write that completes at once is not progress,
+   * because the OS buffers it even if the peer is dead.
    */
   hasMoved(stream: ByteCounts): boolean {
     const { bytesWritten = 0, writableLength = 0 } = stream;

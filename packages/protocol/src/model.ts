@@ -1,5 +1,5 @@
-// The data model shared by clients and the state machine: ranges, compares, transactions and routes. It contains only
-// types, so the state machine can use it without loading the protocol.
+// The data model shared by clients and the state machine. This file contains only types, so that the state machine can
+// use it without loading the protocol.
 
 /** Keys in [start, end), in byte order. */
 export interface KeyRange {
@@ -13,8 +13,8 @@ export type CompareNumberTarget = "version" | "create" | "mod" | "lease";
 export type CompareTarget = "value" | CompareNumberTarget;
 
 /**
- * A condition that must hold for every key in the range. If the range has no keys, the numbers count as 0 and every
- * value comparison fails.
+ * A condition that must hold for every key in the range. If the range has no keys, a numeric target counts as 0, and a
+ * comparison of the value fails.
  */
 export type Compare =
   | {
@@ -60,13 +60,15 @@ export interface TxnPut {
   readonly extra?: PutExtra;
 }
 export interface PutExtra {
-  /** The key's TTL in log time, or 0. It cannot be combined with a lease. */
+  /** The key's time to live, or 0 for none. It cannot be combined with a lease. */
   readonly ttlMs: number;
   /** Whether to keep the current value. The key must exist. */
   readonly keepValue: boolean;
   /** Whether to keep the current lease or expiry time. The key must exist. */
   readonly keepLease: boolean;
-  /** Allows a key in the form of a chunk key if no such stream exists. Imports use this to restore old keys. */
+  /**
+   * Allows a key that looks like the key of a stream's chunk, as long as that stream does not exist. Imports use it.
+   */
   readonly anyKey: boolean;
 }
 /** Adds to the decimal number in a key. A missing key counts as 0. */
@@ -88,7 +90,7 @@ export interface TxnAppend {
   readonly matchSeq: number | null;
   /** The fencing token, which is empty if there is none. */
   readonly fence: Uint8Array;
-  /** The client's timestamp, or null to use the leader's. The log gets the earlier of the two. */
+  /** The client's timestamp, or null to use the leader's time. It is capped at the leader's time. */
   readonly timestampMs: number | null;
 }
 export interface TxnDelete {
@@ -144,7 +146,7 @@ export interface StreamSettings {
   readonly keepRecords: number;
   /** The leader deletes the stream once it has been empty for this long. */
   readonly deleteEmptyMs: number;
-  /** While a fence is set, also rejects appends that carry no token. */
+  /** If true and a fence is set, an append without a fencing token is rejected too. */
   readonly requireFence: boolean;
 }
 
@@ -155,7 +157,7 @@ export interface StreamInfo extends StreamSettings {
   /** The sequence number of the oldest retained record, or `next` if the stream is empty. */
   readonly first: number;
   readonly next: number;
-  /** The encoded size of the records, starting at the chunk that contains `first`. */
+  /** The encoded size of the retained records, including any trimmed records in the oldest chunk. */
   readonly bytes: number;
   /** The timestamp of the oldest record, or 0 if the stream is empty. */
   readonly firstTimestampMs: number;

@@ -21,8 +21,8 @@ const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([
 ]);
 
 /**
- * A view of the keys under a prefix. It adds the prefix to requests and strips it from replies. Requests without keys,
- * and the catalog, pass through unchanged.
+ * A view of the keys under a prefix. It adds the prefix to the keys in requests and strips it from the keys in replies.
+ * The routes of the catalog are not prefixed.
  */
 export class Namespace {
   readonly prefix: Buffer;
@@ -128,7 +128,7 @@ export class Namespace {
     return { ...kv, key: kv.key.subarray(this.prefix.length) };
   }
 
-  /** Advances each key's start offset past the prefix. A shorter key, which only a faulty node sends, becomes empty. */
+  /** Strips the prefix by advancing each key's start offset. A key that is shorter than the prefix becomes empty. */
   #shorten({ numbers }: FrameKeyValues): void {
     for (let at = 0; at < numbers.length; at += COLUMNS)
       numbers[at] = Math.min((numbers[at] as number) + this.prefix.length, numbers[at + 1] as number);

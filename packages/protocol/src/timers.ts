@@ -1,2 +1,2 @@
-// The client may import only this package, so it gets the real timers from here.
+// Re-exports the timers that tests cannot fake. The client needs them, and may import only this package.
 export * from "raft-ts/timers";

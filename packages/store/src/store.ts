@@ -31,11 +31,9 @@ import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 import { nextTurn } from "./bytes/turns.js";
 import { performance } from "./bytes/timers.js";
 
-/** The result of deleting a prefix. */
 export interface PrefixDeletion {
   /** The revision of the delete, or the current revision if no key matched. */
   readonly revision: number;
-  /** The number of keys deleted. */
   readonly deleted: number;
 }
 
@@ -43,7 +41,7 @@ export interface PrefixDeletion {
 const WRITING_TURN_MS = 4;
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
-/** The multi-version key-value store of one group. docs/internals/storage-format.md shows what is on disk. */
+/** The multi-version key-value store of one Raft group. See docs/internals/storage-format.md for its files. */
 export class Store extends ReadableStore {
   readonly #options: ResolvedOptions;
   readonly #flusher: Flusher;
@@ -51,13 +49,13 @@ export class Store extends ReadableStore {
   readonly #collector: Collector;
   readonly #oldGenerations: OldGenerations;
   readonly #batch: MutationBatch;
-  /** The small state set by direct writes, which the checkpoint after each write stores. */
+  /** The pieces of state that `setState` mutations have written. They are stored in each checkpoint. */
   readonly #directState: Map<string, Uint8Array>;
   readonly #undoneChanges: number;
   /**
-   * Called in order with each batch's changes, once its results may be sent to clients. Reads can see the changes
-   * earlier. A batch in which one entry changed thousands of keys is skipped (C5), and the listener must notice the gap
-   * in the revisions and read them with `changes`.
+   * Called in order with each batch's changes, once the batch's results may be sent to clients. Reads may see the
+   * changes earlier. The call is skipped if an entry in the batch changed thousands of keys (C5). The listener must
+   * then notice the gap in the revisions and read the missing changes with `changes`.
    */
   onChanges: ((changes: readonly Change[]) => void) | null = null;
   #group: AttachedGroup | null = null;
@@ -153,19 +151,19 @@ export class Store extends ReadableStore {
     return this.#undoneChanges;
   }
 
-  /** Returns a piece of the last checkpoint's small state, or null. The result must not be modified. */
+  /** Returns a named piece of state from the last checkpoint, or null. The result must not be modified. */
   state(name: string): Uint8Array | null {
     this.assertServing();
     return this.checkpointed?.state.get(name) ?? null;
   }
 
-  /** Attaches a group, which then supplies all writes and the small state. Direct writes are rejected (S6). */
+  /** Attaches the Raft group's state machine. From then on, all writes must come from its log (S6). */
   attachGroup(group: AttachedGroup): void {
     invariant(this.#group === null, "one group is attached to a store");
     this.#group = group;
   }
 
-  /** Begins a batch of log entries. End it with `applyMutationsRaft`, awaiting nothing but `writeAhead` in between. */
+  /** Begins a batch of log entries. Until `applyMutationsRaft` ends it, the caller may await only `writeAhead`. */
   beginBatch(): MutationBatch {
     this.assertServing();
     invariant(this.#group !== null, "entries come from the group that is attached");
@@ -174,7 +172,7 @@ export class Store extends ReadableStore {
 
   /**
    * Writes the next entry's changes over several event-loop turns (C5). Each step of `changes` adds one change to the
-   * batch. Readers see none of them until the entry is begun, and checkpoints and snapshots wait for it (S5).
+   * batch. Readers do not see the changes until `beginEntry`. Checkpoints and snapshots wait for the whole entry (S5).
    */
   async writeAhead(batch: MutationBatch, changes: Iterator<unknown>): Promise<void> {
     batch.writeAhead();
@@ -188,9 +186,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Ends the batch from `beginBatch`. Its entries are committed in the log, so they are already visible. In `nosync`
-   * mode it resolves once LevelDB's backlog is within `unwrittenBytesMax`, and in `sync` mode once the batch is synced.
-   * Only the state machine may call it (S6).
+   * Ends the batch from `beginBatch`, whose changes are already visible to readers. In `sync` mode, it resolves once
+   * the batch is synced. In `nosync` mode, it resolves once LevelDB's backlog is within `unwrittenBytesMax`. Only the
+   * state machine may call it (S6).
    */
   async applyMutationsRaft(batch: MutationBatch): Promise<void> {
     invariant(
@@ -260,8 +258,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Opens a snapshot stream at the current applied index or slightly later (S10). Applying pauses briefly while LevelDB
-   * catches up with memory. The reader must be closed, because it keeps disk space from being freed.
+   * Opens a snapshot stream at the current applied index or slightly later (S10). Writes pause briefly while the write
+   * queue drains. The reader must be closed, because an open snapshot keeps disk space from being freed.
    */
   async openSnapshot(): Promise<SnapshotReader> {
     while (this.#snapshotOpening !== null) await this.#snapshotOpening;
@@ -312,8 +310,8 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Closes the store. With `checkpoint`, it first writes a checkpoint so that the next open has nothing to undo (S3),
-   * unless the store has failed.
+   * Closes the store. If `checkpoint` is set and the store has not failed, it first writes a checkpoint, so that the
+   * next open has nothing to undo (S3).
    */
   close(options: { readonly checkpoint: WhenDurable | null } = { checkpoint: null }): Promise<void> {
     this.#closing ??= this.#close(options.checkpoint);
@@ -357,7 +355,7 @@ export class Store extends ReadableStore {
     return { revision, deleted: loaded.length };
   }
 
-  /** Hands the open batch to the write queue and reports its changes. All write methods end here. */
+  /** Hands the open batch to the write queue and reports its changes. */
   async #apply(sync: boolean): Promise<void> {
     this.#batchOpen = false;
     this.parts.latest.release();

@@ -2,7 +2,7 @@ function final<const Wire extends number | null>(wire: Wire, meaning: string) {
   return { wire, retryable: false, outcomeKnown: true, exitCode: 5, fact: null, meaning } as const;
 }
 
-/** Authentication errors. The first two can reach clients of any version, so they are sent as marked codes. */
+/** Authentication errors. The first two have no wire number, because old clients get them too (see `MARKED_CODES`). */
 export const AUTH_ERRORS = {
   UNAUTHENTICATED: final(
     null,

@@ -1,4 +1,3 @@
-// Encodes and decodes the replies about logins, users and roles.
 import { ProtocolError } from "../errors.js";
 import type { Permission } from "../model.js";
 import { Op } from "../op.js";

@@ -1,4 +1,4 @@
-// Encodes and decodes the requests about logins, users and roles. Each has one field, an array that starts with a kind.
+// The requests about logins, users and roles. The body of each is one array, whose first element is its kind.
 import { rangeToWire } from "../key-range.js";
 import type { Limits } from "../limits.js";
 import { Op } from "../op.js";
@@ -133,7 +133,7 @@ function wantKind<Kind>(kinds: readonly Kind[], value: unknown, name: string): K
   throw new RequestFault(`the kind of ${name} is none of 1 to ${kinds.length}`);
 }
 
-/** An empty name is allowed here, so that a query for it finds nothing, as in etcd. */
+/** As in etcd, an empty name is not an error here. A query for it simply finds nothing. */
 function wantName(value: unknown): string {
   if (typeof value !== "string") throw new RequestFault(`the name is ${describe(value)}: text is wanted`);
   const limit = AUTH_NAME_BYTES_MAX;

@@ -1,4 +1,3 @@
-// The request and reply types for logins, users and roles.
 import type { KeyRange, Permission } from "../model.js";
 import type { Op } from "../op.js";
 
@@ -6,11 +5,11 @@ import type { Op } from "../op.js";
 export const AUTH_NAME_BYTES_MAX = 256;
 export const PASSWORD_BYTES_MAX = 1024;
 
-/** Passwords are sent as bytes, because errors about malformed frames never quote bytes. */
+/** Passwords are sent as bytes, because error messages may quote a string but never quote bytes. */
 export type LoginProof =
   | { readonly kind: "password"; readonly name: string; readonly password: Uint8Array }
   | { readonly kind: "ticket"; readonly ticket: string }
-  /** Requests the connection's current user and a new ticket. */
+  /** Asks for the connection's current user and a new ticket. */
   | { readonly kind: "connection" };
 
 export interface LoginResult {

@@ -19,9 +19,9 @@ export interface LeaderLeases {
 }
 
 export interface LeaderLeaseSettings {
-  /** How long a member stays loyal to a leader after hearing from it. */
+  /** How long a member refuses to vote for another candidate after hearing from the leader. */
   readonly electionTimeoutMs: number;
-  /** The percentage of that time by which a lease is shortened, to allow for clock drift. */
+  /** A lease is this many percent shorter than `electionTimeoutMs`, to allow for clock drift. */
   readonly marginPercent: number;
 }
 
@@ -48,7 +48,6 @@ export function leaderLeasesShowReply(requestId: number, leases: LeaderLeases): 
   return [requestId, Op.leaderLeasesShow, ...toWire(leases)];
 }
 
-/** @param leases the state after the change. */
 export function leaderLeasesSetReply(requestId: number, leases: LeaderLeases): WireReply {
   return [requestId, Op.leaderLeasesSet, ...toWire(leases)];
 }

@@ -32,9 +32,9 @@ export interface MemberInfo {
   /** Whether this learner or unstarted member becomes a voter automatically once it has nearly caught up (R22). */
   readonly willVote: boolean;
   readonly leader: boolean;
-  /** Whether the leader heard from the member within an election timeout. Null unless the leader answered. */
+  /** Whether the leader heard from the member within an election timeout. Only the leader reports this. */
   readonly alive: boolean | null;
-  /** The number of log entries that the member is missing. Null unless the leader answered. */
+  /** The number of log entries that the member is missing. Only the leader reports this. */
   readonly lag: number | null;
 }
 
@@ -101,7 +101,6 @@ export function leaderTransferRequest(id: number, deadlineMs: number, to: string
   return [id, Op.leaderTransfer, deadlineMs, to];
 }
 
-/** The flags that each kind of change allows. */
 const FLAGS_OF = { add: WITNESS + LEARNER_ONLY, promote: FORCE, update: 0, remove: FORCE } as const;
 
 /** Decodes the fields after the request header. @throws {RequestFault} */
@@ -139,7 +138,6 @@ export function memberListReply(requestId: number, members: readonly MemberInfo[
   return [requestId, Op.memberList, members.map(memberToWire)];
 }
 
-/** @param members the members after the change. */
 export function memberChangeReply(requestId: number, members: readonly MemberInfo[]): WireReply {
   return [requestId, Op.memberChange, members.map(memberToWire)];
 }
@@ -160,7 +158,6 @@ export function newLeaderFromWire(value: unknown): LeaderHint {
   return leader;
 }
 
-/** The client address of a member. */
 export interface MemberAddress {
   readonly name: string;
   readonly client: string;
@@ -222,7 +219,7 @@ function wantName(value: unknown): string {
 
 function wantAddress(value: unknown): string {
   const port = typeof value === "string" ? Number(ADDRESS.exec(value)?.[1] ?? 0) : 0;
-  // `10.0.0.256:7501` matches the pattern, but would put an address in the log that no member can dial.
+  // The pattern also matches invalid addresses such as `10.0.0.256:7501`, which no member could dial.
   const isAddress = typeof value === "string" && value.length <= 300 && URL.canParse(`ws://${value}`);
   if (isAddress && port >= 1 && port <= 65_535) return value;
   throw new RequestFault(`the peer address is ${describe(value)}: host:port or [ipv6]:port is wanted`);

@@ -19,11 +19,14 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 
 /** Shorter names would match as a prefix or suffix of too many options. */
 const PART_LENGTH_MIN = 3;
-/** The minimum name lengths for one and two typos. In a short name, a typo makes another word (`end`, `env`). */
+/**
+ * Only names of these lengths may have one or two typos. A typo in a short name often makes another word (`end`,
+ * `env`).
+ */
 const ONE_TYPO_LENGTH = 5;
 const TWO_TYPOS_LENGTH = 10;
 
-/** Returns the name of which `wrong` is clearly a synonym or misspelling, or null. */
+/** Returns the entry of `names` that `wrong` is clearly a synonym or misspelling of, or null. */
 export function mistakenName(wrong: string, names: readonly string[]): string | null {
   const given = plain(wrong);
   const synonym = SYNONYMS.get(given);

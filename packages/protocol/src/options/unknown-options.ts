@@ -4,11 +4,11 @@ import { mistakenName } from "./nearest-name.js";
 
 export { mistakenName, nearestName } from "./nearest-name.js";
 
-/** Bounds the set of names that were warned about, which may come from a program's data. */
+/** Limits the size of `warned`, because the names in it may come from a program's data. */
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
 
-/** Only these options take an object, so an object value is never a misspelling of any other option. */
+/** Only these options take an object. A field that holds an object is not a misspelling of any other option. */
 const TAKE_OBJECTS: ReadonlySet<string> = new Set(["tls", "headers", "from", "end", "settings"]);
 
 /** Returns the option that `field` was clearly meant to be, or null if the field may be the program's own. */
@@ -22,7 +22,7 @@ export function misspeltOption(given: object, field: string, names: readonly str
   return isSection && !TAKE_OBJECTS.has(meant) ? null : meant;
 }
 
-/** Returns whether an unknown field fails the call. RAFTKV_UNKNOWN_OPTIONS overrides the default. */
+/** Returns whether an unknown field is an error. By default only a misspelling is, see RAFTKV_UNKNOWN_OPTIONS. */
 export function isRefused({ isMistake }: { readonly isMistake: boolean }): boolean {
   const mode = process.env["RAFTKV_UNKNOWN_OPTIONS"]?.trim().toLowerCase();
   return isMistake ? mode !== "warn" : mode === "refuse";
@@ -43,7 +43,7 @@ export function unknownFields(given: object, names: readonly string[]): string[]
   );
 }
 
-/** Warns about ignored fields, once per name and process. @param advice receives the first new field. */
+/** Warns about ignored fields, once per name and process. `advice` is called with the first field in the warning. */
 export function warnOfFields(
   owner: string,
   fields: readonly string[],

@@ -3,13 +3,13 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, tuple } from "../wire/values.js";
 
-/** The leader's poll of the members' wall clocks (F11). `sentMs` is the leader's monotonic time, and is echoed back. */
+/** The leader's poll of the members' wall clocks (F11). The response echoes `sentMs`, the leader's monotonic time. */
 export type ClockMessage = { readonly group: GroupId; readonly sentMs: number } & (
   | { readonly kind: "clockRequest" }
   | { readonly kind: "clockResponse"; readonly wallMs: number }
 );
 
-/** These messages use the snapshot lane, so they share its code space. */
+/** These codes must differ from those of the other messages on the snapshot connection (see snapshot.ts). */
 const REQUEST_CODE = 9;
 const RESPONSE_CODE = 10;
 

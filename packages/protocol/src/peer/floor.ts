@@ -4,7 +4,7 @@ import { count, describe, text, tuple } from "../wire/values.js";
 /** Two unsigned 64-bit integers, big-endian. */
 const PING_BYTES = 16;
 
-/** A watermark: a term and index that a server has synced and must never fall below (R27). */
+/** A watermark, which is a term and index that a server has synced. Falling below it reveals lost data (R27). */
 export interface LogFloor {
   readonly serverId: string;
   readonly term: number;
@@ -28,7 +28,7 @@ export function floorsFromWire(value: unknown): LogFloor[] {
   });
 }
 
-/** Between handshakes, a server sends its watermark as the payload of a ping, which members of every version accept. */
+/** Encodes a watermark as the payload of a WebSocket ping. Members of older versions accept any ping payload. */
 export function encodeFloorPing({ index, term }: LogFloor): Buffer {
   const bytes = Buffer.alloc(PING_BYTES);
   bytes.writeBigUInt64BE(BigInt(term), 0);

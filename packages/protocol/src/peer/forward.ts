@@ -8,16 +8,14 @@ import { count, describe, packedBytesMax, tuple } from "../wire/values.js";
 const CALLS = 1;
 const ANSWERS = 2;
 
-/** The calls that a member forwards to the leader in one event-loop turn, on the `forward` lane. */
+/** The calls that a member forwards to the leader in one event-loop turn. */
 export interface ForwardCalls {
-  /** Whether a client within its fair share is active, in which case the leader holds back heavy clients (C5). */
+  /** Whether an active client uses less than its fair share. If so, the leader throttles heavy clients (C5). */
   readonly hasLightClients: boolean;
-  /** The member's session or 0. All its writes with a sequence number below `answeredBelow` are settled (F3). */
+  /** The member's session, or 0. Its writes with a sequence number below `answeredBelow` have been answered (F3). */
   readonly session: number;
   readonly answeredBelow: number;
-  /**
-   * Per write, four varints (id, session sequence number or 0, milliseconds left, command length), then the command.
-   */
+  /** Each write is four varints (id, session sequence number or 0, ms left, command length) and the command. */
   readonly writes: Buffer;
   /** Client-protocol frames with lease and membership requests. */
   readonly requests: readonly Buffer[];
@@ -27,9 +25,9 @@ export interface ForwardCalls {
 
 /** The leader's answers from one event-loop turn. */
 export interface ForwardAnswers {
-  /** As in `ForwardCalls`, but covering all clients that the leader knows of. */
+  /** As in `ForwardCalls`, but for all clients that the leader knows of. */
   readonly hasLightClients: boolean;
-  /** Per applied write, its id and log index as varints, then the state machine's result. */
+  /** Each applied write has its id and log index as varints, followed by the state machine's result. */
   readonly results: Buffer;
   /** Client-protocol frames with the replies to `requests` and the errors of rejected writes. */
   readonly replies: readonly Buffer[];

@@ -28,7 +28,7 @@ const DEFAULT_LOG_FORMAT = 1;
 export const LANES = ["control", "bulk", "snapshot"] as const;
 export type Lane = (typeof LANES)[number];
 
-/** The `forward` lane is dialed only when there is something to forward to the leader. It also carries the answers. */
+/** A member opens the `forward` lane only when it has requests to forward. The leader answers on the same lane. */
 const ALL_LANES = [...LANES, "forward"] as const;
 export type AnyLane = (typeof ALL_LANES)[number];
 
@@ -58,7 +58,7 @@ export interface PeerIdentity {
   readonly restored: string | null;
   /** The newest log command format that the node understands. */
   readonly logFormat: number;
-  /** The node's own watermark and those it remembers for other members (R27). Older versions omit this. */
+  /** The synced log positions that this node knows of, for itself and other members (R27). Older versions omit them. */
   readonly floors?: readonly LogFloor[];
 }
 
@@ -86,7 +86,6 @@ export interface PeerAcceptance extends PeerIdentity {
   readonly version: number;
 }
 
-/** The answer to a hello: either the receiver's identity or the reason for its refusal. */
 export type PeerWelcome =
   | PeerAcceptance
   | { readonly accepted: false; readonly code: string; readonly message: string };

@@ -10,7 +10,6 @@ import { baseFromWire, baseToWire } from "./base.js";
 export type PeerMessage = Exclude<Message, AppendRequest> | PeerAppendRequest;
 export type PeerAppendRequest = Omit<AppendRequest, "entries"> & { readonly entries: Buffer };
 
-/** The messages of one group in one frame. */
 export interface PeerFrame {
   readonly group: GroupId;
   readonly messages: readonly PeerMessage[];
@@ -120,7 +119,7 @@ for (const [kind, { code, fields }] of Object.entries(LAYOUTS) as [MessageKind, 
   BY_CODE.set(code, layout);
 }
 
-/** The maximum size of a message without its entries: headers and up to seven numbers. */
+/** The maximum size of a message without its entries. */
 const MESSAGE_BYTES_MAX = 80;
 
 export type WirePeerMessage = readonly unknown[];

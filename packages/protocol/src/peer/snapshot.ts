@@ -13,16 +13,16 @@ import { surveyFrom } from "./survey.js";
 import type { SurveyMessage } from "./survey.js";
 
 /**
- * The messages of a snapshot transfer, which has its own lane (C5). Each carries the leader's term (R23) and a transfer
- * id. The leader assigns an id to each stream that it opens, and the follower sends 0 until it knows one.
- * - `fetch`: the follower requests the chunks from `next` on. If the id is not the open transfer's, a new one starts.
- * - `begin`: the leader has opened the stream, which covers the log up to `base`.
- * - `chunk`: one numbered chunk, as the store produced it.
+ * The messages of a snapshot transfer, which has its own connection (C5). Each carries the leader's term (R23) and a
+ * transfer id. The leader assigns the id, and the follower sends 0 until it has learned it.
+ * - `fetch`: the follower requests the chunks from `next` on. An unknown id starts a new transfer.
+ * - `begin`: the leader has opened a snapshot, which covers the log up to `base`.
+ * - `chunk`: one numbered chunk of the snapshot.
  * - `ack`: the follower has received all chunks before `next`.
  * - `done`: the follower has installed the snapshot.
  *
- * A member with a damaged store may fetch from any other member, using term 0 (R26). In its `fetch` with transfer 0,
- * `next` is the lowest index that the snapshot must cover. The other member declines by sending `done` with transfer 0.
+ * A member with a damaged store may fetch from any other member, using term 0 (R26). Its first `fetch` has id 0, and
+ * there `next` is the lowest log index that the snapshot must cover. The other member can decline with `done` and id 0.
  */
 export type SnapshotMessage = {
   readonly group: GroupId;

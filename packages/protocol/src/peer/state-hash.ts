@@ -4,22 +4,19 @@ import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { count, describe, tuple } from "../wire/values.js";
 
-/**
- * A member's hash of its whole state, taken at a log index where replicas are to be compared. With `asks`, the sender
- * requests the receiver's hash in return.
- */
+/** A member's hash of its whole state at a log index. Members compare these hashes to detect divergence. */
 export interface StateHashMessage {
   readonly kind: "stateHash";
   readonly group: GroupId;
   readonly index: LogIndex;
-  /** 64 hex digits. */
+  /** 64 hex digits. If `asks` is true, the receiver should reply with its own hash. */
   readonly hash: string;
   readonly asks: boolean;
   /** The sender's software version. Other versions may encode the same state differently and get a different hash. */
   readonly version: string;
 }
 
-/** This message uses the snapshot lane, so it shares its code space. */
+/** This code must differ from those of the other messages on the snapshot connection (see snapshot.ts). */
 export const STATE_HASH_CODE = 6;
 
 const HASH_BYTES = 32;

@@ -17,11 +17,11 @@ export interface SurveyResponse {
   readonly group: GroupId;
   readonly round: number;
   readonly term: Term;
-  /** The member has never applied an entry above this index, and has no configuration above it. */
+  /** An upper bound on the entries that the member has ever applied, and on the index of its configuration. */
   readonly index: LogIndex;
 }
 
-/** These messages use the snapshot lane, so they share its code space. */
+/** These codes must differ from those of the other messages on the snapshot connection (see snapshot.ts). */
 const REQUEST_CODE = 7;
 const RESPONSE_CODE = 8;
 

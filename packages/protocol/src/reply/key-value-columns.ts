@@ -5,10 +5,10 @@ const ENTRY_OVERHEAD_BYTES = 1 + 2 * 5 + 4 * 9;
 /** The number of elements per entry in `numbers`. */
 export const COLUMNS = 8;
 
-/** Entries in columnar form, which point into existing buffers and need no object per entry. */
+/** Key-value entries stored as offsets into existing buffers, so that no object is allocated per entry. */
 export interface KeyValueColumns {
   readonly length: number;
-  /** Two buffers per entry: the one that contains its key and the one that contains its value. */
+  /** Two buffers per entry. The first contains the key, and the second contains the value. */
   readonly sources: readonly Buffer[];
   /** Per entry: key start, key end, value start, value end, createRevision, modRevision, version, lease. */
   readonly numbers: Float64Array;
@@ -17,7 +17,6 @@ export interface KeyValueColumns {
 /** Wraps columns so that the frame writer can recognize them. */
 export class WireKeyValues {
   readonly columns: KeyValueColumns;
-  /** An upper bound on the encoded size. */
   readonly bytesMax: number;
 
   constructor(columns: KeyValueColumns) {

@@ -6,7 +6,7 @@ import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
 
 /** The smallest encoded entry: the headers of the entry, key and value, and four one-byte numbers. */
 const ENTRY_BYTES_MIN = 9;
-/** The encoded size of four 32-bit numbers, which also covers the header of any key or value. */
+/** The encoded size of four 32-bit numbers. With this many bytes left, the fast path cannot overrun the frame. */
 const HEADS_BYTES_MAX = 20;
 
 /**
@@ -31,8 +31,8 @@ export function readColumns(reader: FrameReader, depth: number): FrameKeyValues 
 }
 
 /**
- * The fast path, three times faster than `readEntry`. Reads the entry at `from` and returns its end. Returns -1 to fall
- * back to `readEntry` for malformed data, numbers above 32 bits, and the last bytes of the frame.
+ * Reads the entry at `from` three times faster than `readEntry`, and returns its end offset. Returns -1 if the entry is
+ * malformed, has a large value or number, or is near the end of the frame. `readEntry` handles those cases.
  */
 function readUsualEntry(view: DataView, from: number, numbers: Float64Array, column: number): number {
   const last = view.byteLength - HEADS_BYTES_MAX;

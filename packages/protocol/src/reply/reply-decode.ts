@@ -44,7 +44,6 @@ export type NodeFrame =
   | { readonly kind: "members"; readonly members: readonly MemberAddress[] }
   | ({ readonly kind: "events" } & WatchEvents)
   | { readonly kind: "warning"; readonly code: string; readonly message: string }
-  /** The node ended a watch. */
   | { readonly kind: "watchEnd"; readonly watchId: number; readonly refusal: Refusal };
 
 /**
@@ -100,7 +99,7 @@ function readReply(reader: FrameReader): Reply {
   const length = reader.arrayHead();
   if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is wanted`);
   if (length !== RANGE_REPLY_FIELDS) return toReply(reader.values(length, 3));
-  // The last field of a range reply may hold thousands of entries, so they are left in the frame.
+  // The last field of a range reply may hold thousands of entries, so `readColumns` reads it without allocating them.
   const fields = reader.values(length - 1, 3);
   if (fields[1] !== Op.range) return toReply([...fields, reader.value(3)]);
   return {
@@ -169,7 +168,6 @@ function toReply(fields: readonly unknown[]): Reply {
   }
 }
 
-/** Decodes the replies that are off the hot path. */
 function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
   const op = fields[1];
   switch (op) {

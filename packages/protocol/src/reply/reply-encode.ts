@@ -23,7 +23,7 @@ import {
 } from "../op.js";
 import type { ExpiringKey, LeaseInfo, RangeFound, Route, TxnOpResult, TxnResult } from "./reply.js";
 
-/** A reply in wire form. It has the fields of the types in reply.ts, ordered as in docs/internals/protocol.md. */
+/** A reply in wire form. docs/internals/protocol.md lists the fields. */
 export type WireReply = readonly [requestId: number, op: number, ...fields: unknown[]];
 
 /** @param previous the previous entry, null if there was none, or undefined if it was not requested. */
@@ -209,7 +209,7 @@ export function encodeReplies(replies: readonly WireReply[], frameBytes: number)
   return frames;
 }
 
-/** `bytes` is the sum of `replyBytes`. That overestimates small replies, so the size hint drops their overhead. */
+/** `bytes` is the sum of `replyBytes`, which overestimates each reply. The size hint subtracts that margin. */
 function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
   return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);
 }
@@ -231,7 +231,7 @@ export function encodeLeaderNotice(leader: LeaderHint | null): PackedFrame {
   return pack([NODE_FRAME_LEADER, leaderToWire(leader)]);
 }
 
-/** Encodes a warning that a successful request probably did not do what the client intended. */
+/** Encodes a warning about a request that succeeded but probably did not do what the client intended. */
 export function encodeWarning(code: string, message: string): PackedFrame {
   return pack([NODE_FRAME_WARNING, code, message]);
 }

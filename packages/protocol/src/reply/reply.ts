@@ -34,12 +34,10 @@ export interface DeleteReply extends ReplyFields {
   readonly op: typeof Op.delete;
   /** The store revision after the deletion. It is unchanged if nothing was deleted. */
   readonly revision: number;
-  /** The number of deleted keys. */
   readonly deleted: number;
   /** The deleted entries, if they were requested. */
   readonly previous: readonly KeyValue[];
 }
-/** The result of a range read. */
 export interface RangeFound {
   /** The entries in the requested order. The array is empty for a count-only read. */
   readonly entries: readonly KeyValue[];
@@ -51,7 +49,7 @@ export interface RangeFound {
 export interface RangeReply extends ReplyFields, Omit<RangeFound, "entries"> {
   readonly op: typeof Op.range;
   readonly entries: FrameKeyValues;
-  /** The revision of the read, which the client requests for later pages. */
+  /** The revision of the read. The client requests later pages at this revision. */
   readonly revision: number;
 }
 
@@ -137,12 +135,11 @@ export interface CatalogReply extends ReplyFields {
 }
 export interface CatalogChangeReply extends ReplyFields {
   readonly op: typeof Op.catalogChange;
-  /** The catalog's new version. */
   readonly version: number;
 }
 export interface WatchReply extends ReplyFields {
   readonly op: typeof Op.watch;
-  /** The store revision at which the watch started. Without `fromRevision`, the watch reports later revisions. */
+  /** The store revision when the watch started. A watch without `fromRevision` reports the revisions after it. */
   readonly revision: number;
 }
 export interface WatchCancelReply extends ReplyFields {
@@ -154,12 +151,10 @@ export interface MemberListReply extends ReplyFields {
 }
 export interface MemberChangeReply extends ReplyFields {
   readonly op: typeof Op.memberChange;
-  /** The members after the change. */
   readonly members: readonly MemberInfo[];
 }
 export interface LeaderTransferReply extends ReplyFields {
   readonly op: typeof Op.leaderTransfer;
-  /** The new leader. */
   readonly leader: LeaderHint;
 }
 export interface LeaderLeasesReply extends ReplyFields {
@@ -193,7 +188,7 @@ export interface StreamChangeReply extends ReplyFields {
 }
 export interface StreamInfoReply extends ReplyFields {
   readonly op: typeof Op.streamInfo;
-  /** The revision at which the stream's chunks match `stream`. */
+  /** The store revision that `stream` describes. Read the stream's chunks at this revision. */
   readonly revision: number;
   readonly stream: StreamInfo | null;
   /** The first sequence number of the chunk that the seek found, or the stream's `next` if it found none. */
@@ -212,7 +207,7 @@ export interface RevisionRaiseReply extends ReplyFields {
 }
 export interface ExpiringKey {
   readonly key: Uint8Array;
-  /** The remaining log time, or 0 if the key's deletion is already due. */
+  /** The time until the key expires, or 0 if its deletion is already due. */
   readonly remainingMs: number;
 }
 export interface ExpiryListReply extends ReplyFields {

@@ -23,7 +23,7 @@ export type WatchEvent =
 
 /** A frame of watch events. A watch receives revisions in increasing order and without duplicates (F6). */
 export interface WatchEvents {
-  /** The addressed watches. Watches on one connection that get the same events at the same time share a frame. */
+  /** The watches that the frame is for. Watches on one connection share a frame if they get the same events. */
   readonly watchIds: readonly number[];
   /** The revision of the last event. In a progress notification, no further events at or below it will follow. */
   readonly revision: number;
@@ -57,9 +57,9 @@ export class EncodedEvent {
 }
 
 /**
- * Encodes events for all of `watchIds` into as few frames of at most `frameBytes` as possible. A larger event gets its
- * own frame. The events must be whole transactions in revision order, except that `moreOfRevision` continues the last
- * one in the next call. Several watch ids require a client with VERSION_OF_SHARED_EVENTS.
+ * Encodes events into as few frames of at most `frameBytes` as possible. An event above that size gets its own frame.
+ * @param watchIds the recipients. More than one requires a client with VERSION_OF_SHARED_EVENTS.
+ * @param events whole transactions in revision order. If `moreOfRevision` is set, the last continues in the next call.
  */
 export function encodeWatchEvents(
   watchIds: readonly number[],

@@ -6,13 +6,13 @@ import type { KeyValueColumns } from "./key-value-columns.js";
 /** The number of entries whose values are prefetched together. */
 const AHEAD = 32;
 const CACHE_LINE_BYTES = 64;
-/** The CPU prefetches the rest of a longer value by itself during the copy. */
+/** Only the start of a value is prefetched. The CPU prefetches the rest by itself during the copy. */
 const PREFETCHED_BYTES_MAX = 512;
-/** Longer byte strings are copied with a native call, and shorter ones in a loop. */
+/** Byte strings up to this length are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 40;
 /** For larger entries, a native copy is faster than `writeRun`. */
 const RUN_ENTRY_BYTES_MAX = 512;
-/** A sink for the loads in `prefetch`, which V8 would otherwise optimize away. */
+/** `prefetch` stores its result here, because V8 would remove loads whose results are unused. */
 const PREFETCHED = new Int32Array(1);
 /** This is cached because `Buffer` is a getter on the global object, which V8 would call on every access. */
 const { copy } = Buffer.prototype;
@@ -39,7 +39,7 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** Returns the entries' buffer if they are small and share one, as after a table read, and null otherwise. */
+/** Returns the buffer that holds all of these entries. Returns null if there is no such buffer or they are large. */
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
@@ -47,7 +47,7 @@ function commonSource({ numbers, sources }: KeyValueColumns, first: number, end:
   return spanBytes <= (end - first) * RUN_ENTRY_BYTES_MAX ? source : null;
 }
 
-/** Copies entries from one source word by word, because a native copy call costs as much as copying 500 bytes here. */
+/** Encodes entries that share one buffer. `copyWords` is faster than a native copy for up to about 500 bytes. */
 function writeRun(
   numbers: Float64Array,
   first: number,
@@ -70,8 +70,8 @@ function writeRun(
 }
 
 /**
- * Copies source[from, to) to `start` and returns the end. Doubles are the widest words that V8 moves without
- * allocating.
+ * Copies source[from, to) to `start` and returns the end offset. The bytes are moved as doubles, which are the widest
+ * values that V8 can move without allocating.
  */
 function copyWords(source: DataView, from: number, to: number, view: DataView, start: number): number {
   let next = from;
@@ -81,7 +81,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
     const b = source.getFloat64(next + 8, true);
     const c = source.getFloat64(next + 16, true);
     const d = source.getFloat64(next + 24, true);
-    // Copying as a double can alter only a NaN's bits, and any NaN makes the sum NaN.
+    // Copying through a double may change the bits of a NaN. If the sum reveals a NaN, copy integers instead.
     if (Number.isNaN(a + b + (c + d))) {
       for (let i = 0; i < 32; i += 4) view.setInt32(at + i, source.getInt32(next + i, true), true);
       continue;
@@ -96,7 +96,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
   return at;
 }
 
-/** Touches the scattered values so that their cache misses overlap, which halves the time of the copies. */
+/** Reads each cache line of the values in advance. The cache misses then overlap, which halves the copying time. */
 function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
   let seen = 0;
   for (let entry = first; entry < end; entry += 1) {
@@ -137,7 +137,7 @@ function writeMetadata(numbers: Float64Array, column: number, view: DataView, fr
   return writeNumber(view, at, shownLease(numbers[column + 7] as number));
 }
 
-/** Converts to an integer. V8 would otherwise use floating point for every offset derived from a Float64Array. */
+/** Reads an offset as an integer. Without `| 0`, V8 would use floating point for all arithmetic on it. */
 function offsetAt(numbers: Float64Array, column: number): number {
   return (numbers[column] as number) | 0;
 }

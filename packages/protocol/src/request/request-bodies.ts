@@ -76,7 +76,7 @@ export function takesExtra(op: unknown): boolean {
   return op === Op.put || op === Op.leaseGrant;
 }
 
-/** This leaves enough room for later revisions to remain safe integers. */
+/** Revisions must remain safe integers, so a raised revision has to leave room for later writes. */
 const RAISED_REVISION_MAX = 2 ** 52;
 const LEASE_BYTES = 8;
 
@@ -86,7 +86,7 @@ interface Head {
   readonly deadlineMs: number;
 }
 
-/** Decodes the fields after the request header. The caller has checked their number. @throws {RequestFault} */
+/** Decodes the fields after the request header. The caller has checked the field count. @throws {RequestFault} */
 export function toBody(
   { requestId, op, deadlineMs }: Head,
   fields: readonly unknown[],

@@ -15,8 +15,8 @@ const FRAME_VALUES = 5;
 const OPERATION_VALUES_MAX = 1 + Math.max(...FIELDS.map((fields) => fields ?? 0));
 
 /**
- * Decodes and validates one frame from a client (C6, C7). An invalid request is returned in `refused` so that it can be
- * answered, and does not affect the other requests.
+ * Decodes and validates one frame from a client (C6, C7). An invalid request does not affect the others. It is returned
+ * in `refused`, so that the node can send an error reply.
  * @throws {ProtocolError} if the frame itself is malformed. Close the connection with CLOSE_PROTOCOL_ERROR.
  */
 export function decodeClientFrame(bytes: Buffer, limits: Limits): ClientFrame {

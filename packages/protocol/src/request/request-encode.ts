@@ -23,7 +23,6 @@ import {
   txnToWire,
 } from "../transaction/transaction-encode.js";
 
-/** A request in wire form. */
 export type WireRequest = [id: number, op: Op, deadlineMs: number, ...fields: unknown[]];
 
 export function putRequest(
@@ -74,7 +73,6 @@ export function getRequest(
   return [id, Op.get, deadlineMs, key, linearizable ? 0 : 1, revision];
 }
 
-/** Deletes one key. */
 export function deleteRequest(
   id: number,
   deadlineMs: number,
@@ -217,7 +215,7 @@ export function needsVersion3(request: WireRequest): boolean {
   return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;
 }
 
-/** The part of the overhead in `requestBytes` that a request rarely uses. */
+/** `requestBytes` typically overestimates a request by this much. */
 const SPARE_BYTES = REQUEST_OVERHEAD_BYTES - 32;
 
 /** Returns an upper bound on a request's encoded size. */
@@ -244,7 +242,7 @@ export function requestWeight(request: WireRequest): number {
   }
 }
 
-/** Encodes one frame, whose writes belong to `session` if set. `expectedBytes` is the sum of `requestBytes`. */
+/** Encodes one frame. Its writes belong to `session`, if given. `expectedBytes` is the sum of `requestBytes`. */
 export function encodeRequests(
   requests: readonly WireRequest[],
   session: SessionPlace | null = null,

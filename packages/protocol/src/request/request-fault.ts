@@ -7,7 +7,7 @@ export class RequestFault extends Error {
   readonly limit: number | null;
 
   constructor(message: string, tooLarge: { readonly limit: number } | null = null) {
-    // The stack trace is never used, and capturing it would take three times as long as everything else (C5).
+    // The stack trace is never used, and capturing it would make rejecting a request four times as slow (C5).
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message);
@@ -17,7 +17,7 @@ export class RequestFault extends Error {
   }
 }
 
-/** The client and the node use this same message, which names the node's flag. */
+/** Builds the error message for an oversized key or value. The client and the node both use it. */
 export function tooLargeMessage(what: "key" | "value", bytes: number, limit: number): string {
   return `the ${what} has ${bytes} bytes, the cluster takes ${limit} (--max-${what}-bytes)`;
 }

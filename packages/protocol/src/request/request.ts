@@ -15,8 +15,8 @@ import type { Op } from "../op.js";
 
 interface RequestFields {
   /**
-   * An increasing id, starting at 1, that a client never reuses for another request. A resent write keeps its id on any
-   * connection, and the session deduplicates by it (F3). The reply echoes the id.
+   * An increasing id, starting at 1, which the reply echoes. A client never reuses an id for another request. A resent
+   * write keeps its id, even on a new connection, so that the session can detect the duplicate (F3).
    */
   readonly requestId: number;
   /** How long the client will wait, counted from the request's arrival, or 0 if unspecified. */
@@ -114,7 +114,6 @@ export interface WatchRequest extends RequestFields {
   readonly wantPrevious: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** Whether to send progress notifications. */
   readonly progress: boolean;
 }
 export interface WatchCancelRequest extends RequestFields {
@@ -177,7 +176,7 @@ export interface StreamListRequest extends RequestFields {
 }
 export interface RevisionRaiseRequest extends RequestFields {
   readonly op: typeof Op.revisionRaise;
-  /** The minimum revision that the store has afterwards. */
+  /** The store's revision is raised to this value if it is lower. */
   readonly revision: number;
   /** Whether to compact all earlier revisions. */
   readonly compact: boolean;
@@ -230,10 +229,9 @@ export interface RefusedRequest {
   readonly limit: number | null;
 }
 
-/** The session header of a frame. */
 export interface SessionPlace {
   readonly session: number;
-  /** All the session's writes with a lower id have been answered, so their results may be discarded (F3). */
+  /** The session's writes with a lower id have all been answered, so their results may be discarded (F3). */
   readonly answeredBelow: number;
 }
 

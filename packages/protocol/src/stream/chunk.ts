@@ -2,7 +2,7 @@
 import { ProtocolError } from "../errors.js";
 import type { KeyRange } from "../model.js";
 
-/** The header holds the format, record count, timestamp, and the stream's byte and chunk totals before this chunk. */
+/** A chunk's header holds its format, record count and timestamp, and the size and number of all earlier chunks. */
 export const CHUNK_HEAD_BYTES = 23;
 const CHUNK_FORMAT = 1;
 const SEQ_DIGITS = 16;
@@ -29,7 +29,7 @@ export function chunkKey(name: Uint8Array, seq: number): Buffer {
   return key;
 }
 
-/** While the stream exists, this range holds its chunks and nothing else. */
+/** Returns the key range of a stream's chunks. While the stream exists, the range holds no other keys. */
 export function chunkRange(name: Uint8Array): KeyRange {
   return { start: Buffer.concat([name, Uint8Array.of(0)]), end: Buffer.concat([name, Uint8Array.of(1)]) };
 }
@@ -47,7 +47,6 @@ export function parseChunkKey(key: Uint8Array): { readonly name: Uint8Array; rea
   return { name: key.subarray(0, nameBytes), seq };
 }
 
-/** Returns a record's encoded size. */
 export function recordBytes({ body, headers }: StreamRecordBytes): number {
   let bytes = varintBytes(headers.length) + blobBytes(body);
   for (const [name, value] of headers) bytes += blobBytes(name) + blobBytes(value);
@@ -95,7 +94,7 @@ export function decodeChunk(value: Uint8Array): {
   return { timestampMs, records };
 }
 
-/** Returns the record count and the largest header count of any record, or null if the last record is truncated. */
+/** Counts the records, and the headers of the record with the most. Returns null if the last record is truncated. */
 export function measureRecords(
   bytes: Uint8Array,
 ): { readonly count: number; readonly headers: number } | null {

@@ -1,4 +1,3 @@
-// Encodes and decodes the replies about streams.
 import type { StreamInfo } from "../model.js";
 import { Op } from "../op.js";
 import { bytes, list } from "../reply/key-value.js";
@@ -48,7 +47,6 @@ export function streamListReply(
   return [requestId, Op.streamList, revision, more, streams.map(infoToWire)];
 }
 
-/** Decodes three fields, starting at field `at`. */
 export function appendedFromWire(fields: readonly unknown[], at: number): Appended {
   return {
     first: count(fields[at], "the first number"),

@@ -1,4 +1,3 @@
-// Encodes and decodes the requests about streams.
 import { measureRecords } from "./chunk.js";
 import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX, appendLimitsOf } from "../limits.js";
 import type { Limits } from "../limits.js";
@@ -11,7 +10,7 @@ import { describe } from "../wire/values.js";
 
 const CHANGES = { create: 1, fence: 2, trim: 3, delete: 4 } as const;
 const LIMIT_SETTINGS = ["keepMs", "keepBytes", "keepRecords", "deleteEmptyMs"] as const;
-/** This keeps sequence numbers within 16 digits and the safe integers, however long the stream grows. */
+/** Sequence numbers must remain safe integers of at most 16 digits, so the first one has to leave room to grow. */
 const START_SEQ_MAX = 2 ** 52;
 
 /** @param predecessor the id of the session's write that must be applied first, or 0. */
@@ -75,9 +74,7 @@ export function streamListRequest(
 
 const NO_FENCE = Buffer.alloc(0);
 
-/**
- * Decodes five fields, starting at `at`. Nowhere else does a node scan the individual records. @throws {RequestFault}
- */
+/** Decodes an append. This is the only place where a node validates its records. @throws {RequestFault} */
 export function wantAppend(fields: readonly unknown[], at: number, limits: Limits): TxnAppend {
   const matchSeq = fields[at + 2];
   const fence = fields[at + 3];

@@ -6,7 +6,7 @@ const OLD_SIGNATURES = ["02", "04", "05"].map((last) => Buffer.from(`06092a86488
 const VERSION_TAG = 0xa0;
 
 /**
- * Detects a corrupted CA certificate, which may still parse but would verify nothing. The signature reveals this if the
+ * Detects a corrupted CA certificate that still parses. The check uses the signature, so it works only if the
  * certificate is a root or its issuer is in `all`. Returns false if corruption cannot be proved.
  */
 export function isAltered(certificate: X509Certificate, all: readonly X509Certificate[]): boolean {
@@ -16,7 +16,7 @@ export function isAltered(certificate: X509Certificate, all: readonly X509Certif
   return !issuers.some((issuer) => certificate.verify(issuer.publicKey));
 }
 
-/** Detects a root whose issuer or subject is corrupted: its signature verifies once the two names are equal again. */
+/** Detects a root with a corrupted issuer or subject. Copying the intact name over the other repairs the signature. */
 function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   const [signed = raw] = partsOf(raw);
   const fields = partsOf(signed);

@@ -6,7 +6,7 @@ const MARK = /^-----(BEGIN|END) ([A-Z0-9][A-Z0-9 #.]*)-----$/;
 const DAMAGED_MARK = /-----(?:BEGIN|END)|(?:BEGIN|END) (?:[A-Z0-9]+ )?CERTIFICATE/;
 const JOINED_MARK = /-----END [A-Z0-9 ]+-----.*-----BEGIN /;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
-/** A full line of a certificate's base64. A hex fingerprint has the same length, but counts as a comment. */
+/** Matches a full line of a certificate's base64. A hex fingerprint also has 64 characters, so it is excluded. */
 const LINE_OF_BODY = /^(?![0-9A-Fa-f]+$)[A-Za-z0-9+/]{64}$/;
 /** The PEM labels that OpenSSL reads as certificates. */
 const CERTIFICATE_LABELS = new Set(["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
@@ -19,7 +19,6 @@ export class PemError extends Error {
   readonly code = "BAD_PEM";
 }
 
-/** The text between a BEGIN and an END marker. */
 interface Block {
   readonly label: string;
   /** The 1-based line number of the BEGIN marker. */
@@ -34,9 +33,11 @@ interface Found {
 }
 
 /**
- * Validates a CA bundle or certificate chain, and returns its certificates in order as clean PEM. Node.js silently
- * stops at the first unreadable certificate, and skips one whose marker is not alone on its line, so each is parsed
- * here first. Comments, keys, indentation, byte-order marks and the style of line endings are ignored.
+ * Validates a CA bundle or certificate chain, and returns its certificates in order as clean PEM. Comments, keys,
+ * indentation, byte-order marks and the style of line endings are ignored.
+ *
+ * Node.js would not report these errors. It stops at the first unreadable certificate, and it skips a certificate whose
+ * marker is not alone on its line.
  * @throws {PemError} if a certificate is damaged or there is none.
  */
 export function wholeCertificates(file: Uint8Array): Buffer {

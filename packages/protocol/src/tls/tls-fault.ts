@@ -1,4 +1,6 @@
-/** The prefix of the 403 reason phrase for a client without a valid certificate. The explanation follows it. */
+/**
+ * A node rejects an invalid client certificate with status 403. The reason phrase is this prefix and an explanation.
+ */
 export const CERTIFICATE_REFUSED = "Certificate Refused: ";
 
 /** The reason why a TLS connection failed, as seen by the dialing side. */
@@ -14,7 +16,7 @@ const UNTRUSTED =
   /^(?:UNABLE_TO_|CERT_|CRL_|SELF_SIGNED_|DEPTH_ZERO_|INVALID_(?:CA|PURPOSE)$|PATH_LENGTH_|ERR_TLS_CERT_)/;
 /** The peer's alerts: `tlsv13 alert certificate required`, `tlsv1 alert unknown ca`, `sslv3 alert bad certificate`. */
 const REFUSED = / alert ((?:[a-z]+ )*(?:certificate|unknown ca)(?: [a-z]+)*)/i;
-/** OpenSSL's messages for data that is not TLS. The error code varies (it may be just EPROTO), so it is not used. */
+/** OpenSSL's messages for data that is not TLS. The error code is often just EPROTO, so the message is matched. */
 const PLAIN = /wrong version number|packet length too long/i;
 
 /** Classifies a socket error. Returns null if it is unrelated to TLS. */

@@ -1,4 +1,4 @@
-// Encodes and decodes the optional last field of a put or range in a transaction, which was added in version 3.
+// Encodes and decodes the optional last field of a put or range. Protocol version 3 added this field.
 import { TTL_MS_MAX } from "../limits.js";
 import type { GetExtra, PutExtra, SortTarget } from "../model.js";
 import { RequestFault, wantBoolean, wantCount, wantTuple } from "../request/request-fault.js";
@@ -8,7 +8,6 @@ const KEEP_LEASE = 2;
 const ANY_KEY = 4;
 const SORT_TARGETS: readonly SortTarget[] = ["key", "version", "create", "mod", "value"];
 
-/** The defaults of a put. */
 export const PLAIN_PUT: PutExtra = { ttlMs: 0, keepValue: false, keepLease: false, anyKey: false };
 
 export function putExtraToWire({ ttlMs, keepValue, keepLease, anyKey }: PutExtra): unknown {

@@ -15,8 +15,8 @@ export function wantKey(value: unknown, limits: Limits): Buffer {
 }
 
 /**
- * Decodes a range. `end` is nil for a single key, true for no upper bound, or the exclusive end. A bound may be one
- * byte longer than the longest key, because the next page of a range starts at the last key plus a zero byte.
+ * Decodes a range. `end` is nil for a single key, true for no upper bound, or the exclusive end. A bound may exceed the
+ * key size limit by one byte, because the next page of a range starts at the last key plus a zero byte.
  */
 export function wantRange(start: unknown, end: unknown, limits: Limits): KeyRange {
   if (end === null) return singleKey(wantKey(start, limits));

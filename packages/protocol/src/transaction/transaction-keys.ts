@@ -7,24 +7,23 @@ interface Write {
   readonly start: string;
   /** The exclusive end of a delete, or null if it has no upper bound. */
   readonly end: string | null;
-  /** The index, in the list being checked, of the operation that is or contains this write. */
+  /** The index within the branch of the operation that makes this write. That operation may be a nested transaction. */
   operation: number;
 }
 
 /**
- * Rejects a transaction that can put a key twice, or both put and delete it, as etcd does. All its changes share one
- * revision, and a key has only one version per revision. Mutually exclusive branches do not conflict.
+ * Rejects a transaction that could put a key twice, or both put and delete a key, as etcd does. A transaction uses one
+ * revision, and a key can have only one version per revision. Writes in mutually exclusive branches do not conflict.
  * @throws {RequestFault}
  */
 export function refuseDoubleWrites(txn: Txn): void {
-  // Almost all transactions have at most one write per branch.
+  // A branch with a single operation, which is the usual case, can conflict only inside a nested transaction.
   if (txn.then.length > 1) writesOf(txn.then);
   else for (const op of txn.then) if (op.kind === "txn") refuseDoubleWrites(op);
   if (txn.else.length > 1) writesOf(txn.else);
   else for (const op of txn.else) if (op.kind === "txn") refuseDoubleWrites(op);
 }
 
-/** Returns whether `refuseDoubleWrites` would reject the transaction. */
 export function writesTwice(txn: Txn): boolean {
   try {
     refuseDoubleWrites(txn);
@@ -71,19 +70,21 @@ function writesOfOp(op: TxnOp): Write[] {
       return [{ isPut: false, start: toText(start), end: end === null ? null : toText(end), operation: 0 }];
     }
     case "txn":
-      // Only one of the two branches runs.
+      // Writes in these two branches never conflict with each other, because they get the same `operation`.
       return [...writesOf(op.then), ...writesOf(op.else)];
   }
 }
 
 /**
- * Returns whether one operation puts a key that another puts or deletes. It makes one pass in key order, because
- * comparing every put with every delete would take seconds for tens of thousands of operations (C5).
+ * Returns whether one operation puts a key that another operation puts or deletes. The writes are sorted and swept
+ * once, because comparing all pairs would take seconds for tens of thousands of operations (C5).
  */
 function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
-  /** `far` is the delete that reaches furthest so far, and `other` is the furthest one from a different operation. */
+  /**
+   * `far` is the delete with the highest end so far. `other` has the highest end among the other operations' deletes.
+   */
   let far: Write | null = null;
   let other: Write | null = null;
   for (const write of writes) {

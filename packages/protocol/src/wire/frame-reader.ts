@@ -1,12 +1,14 @@
 // The frame decoder (C6). It accepts only a subset of MessagePack: nil, booleans, integers, float 64, str, bin and
-// arrays. A frame therefore cannot define records (which msgpackr compiles into functions), build maps or extension
-// types, overflow the stack by nesting, or claim an array larger than itself.
+// arrays. Maps and extension types are rejected, because some decoders compile them into code. Nesting depth and array
+// lengths are bounded, so that a frame cannot overflow the stack or cause a huge allocation.
 import { ProtocolError } from "../errors.js";
 import { describe } from "./values.js";
 
-/** Slightly more than TXN_DEPTH_MAX nested transactions need, so that one level too many fails only that request. */
+/**
+ * The limit leaves room for TXN_DEPTH_MAX + 1 transactions, so that such a request fails alone, not its whole frame.
+ */
 const DEPTH_MAX = 16;
-/** Longer arrays grow as their elements are read, so a false length claim allocates nothing. */
+/** Only arrays up to this length are preallocated, so that a false length cannot waste memory. */
 const RESERVED_ELEMENTS_MAX = 16;
 
 /**
@@ -27,13 +29,12 @@ export class FrameReader {
   #values = 0;
   readonly #valuesMax: number;
 
-  /** @param valuesMax limits the values in all arrays together, since a one-byte value can cost an allocation (C5). */
+  /** @param valuesMax limits the total number of array elements, since each may cost an allocation (C5). */
   constructor(frame: Buffer, valuesMax = Infinity) {
     this.frame = frame;
     this.#valuesMax = valuesMax;
   }
 
-  /** The offset of the next byte. */
   get at(): number {
     return this.#at;
   }
@@ -94,7 +95,6 @@ export class FrameReader {
     return this.#unsigned(1 << (token - 0xcc)); // uint 8 to 32
   }
 
-  /** Throws if any bytes are left unread. */
   end(): void {
     const left = this.frame.length - this.#at;
     if (left > 0) throw new ProtocolError(`${left} extra bytes follow the end of the frame`);
@@ -125,7 +125,7 @@ export class FrameReader {
     }
   }
 
-  /** Reads a string or a rare number format. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
+  /** Reads a string or a rare number format. A 64-bit integer becomes a number, as the protocol stays below 2^53. */
   #rareScalar(token: number): string | number {
     const { frame } = this;
     if (token >= 0xe0) return token - 0x100; // small negative numbers

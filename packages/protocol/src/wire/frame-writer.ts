@@ -8,11 +8,11 @@ import { isByteArray } from "./values.js";
  * WebSocket header, so that header and frame go out in one write.
  */
 const SLAB_BYTES = 64 * 1024;
-/** A frame that is expected to be larger gets its own buffer, because it would rarely fit in the rest of a slab. */
+/** A frame that is expected to exceed this size gets its own buffer, because it would rarely fit in a used slab. */
 const SHARED_BYTES_MAX = 8 * 1024;
 /** The longest WebSocket frame header (RFC 6455, §5.2): opcode, length and mask. */
 export const HEAD_BYTES_MAX = 14;
-/** Longer byte strings are copied with a native call, and shorter ones in a loop. */
+/** Byte strings up to this length are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 24;
 /** The maximum encoded size of a number, or of any other value's header. */
 const HEAD_OF_VALUE_BYTES = 9;
@@ -31,12 +31,12 @@ export class Packed {
   }
 }
 
-/** Encoding is synchronous and handles one frame at a time, so one slab is enough. */
+/** The buffer that holds the current frame. Encoding is synchronous, so there is only one frame at a time. */
 let slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
 /** The start of the current frame, and the offset of its next byte. */
 let start = 0;
 let at = 0;
-/** The shared slab and its first free offset. It differs from `slab` while a large frame uses its own buffer. */
+/** The slab that small frames share, and its first free offset. A large frame leaves both unchanged. */
 let shared = slab;
 let sharedAt = 0;
 
@@ -63,8 +63,8 @@ export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame 
 }
 
 /**
- * Prepends the header of an unfragmented binary WebSocket message. A client's frames get a zero mask, which leaves the
- * payload unchanged.
+ * Prepends the header of an unfragmented binary WebSocket message. A client must mask its frames, so it uses the mask
+ * 0, which leaves the payload unchanged.
  */
 export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   const { length } = frame;

@@ -1,5 +1,5 @@
 /**
- * Copies a view so that it does not keep a much larger buffer alive (J). A view of at least half its buffer is kept.
+ * Copies `bytes` if it is a view of less than half its buffer, so that it does not keep that buffer alive (J).
  * @param isBrief whether the copy is short-lived, in which case it may use Node's much cheaper buffer pool.
  */
 export function ownBytes(bytes: Buffer, isBrief: boolean): Buffer {

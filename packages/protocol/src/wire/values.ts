@@ -3,7 +3,7 @@ import { types } from "node:util";
 import { ProtocolError } from "../errors.js";
 import { WireKeyValues } from "../reply/key-value-columns.js";
 
-/** Under Jest, the global Uint8Array may belong to another vm context, so `instanceof` can fail for a Buffer. */
+/** Unlike `instanceof`, this also recognizes a Buffer inside Jest's VM context. */
 export function isByteArray(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && types.isUint8Array(value));
 }
@@ -30,7 +30,6 @@ export function describe(value: unknown): string {
   return `a value of type ${typeof value}`;
 }
 
-/** Returns whether the value is an integer in [0, 2^53). */
 export function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -13,7 +13,7 @@ export class SnapshotCheck {
   #next = 0;
   #records = 0;
   #lastKey: Buffer | null = null;
-  /** The pieces of the head received so far. It is emptied once the head is decoded. */
+  /** The parts received so far of the head, which is the checkpoint at the start of a snapshot. */
   #pieces: Buffer[] = [];
   #head: Checkpoint | null = null;
   #digest: Buffer | null = null;
@@ -23,7 +23,6 @@ export class SnapshotCheck {
     return this.#next;
   }
 
-  /** The number of records received so far. */
   get records(): number {
     return this.#records;
   }
@@ -33,7 +32,6 @@ export class SnapshotCheck {
     return this.#head;
   }
 
-  /** True once all chunks have been received. */
   get complete(): boolean {
     return this.#digest !== null;
   }
@@ -79,7 +77,6 @@ export class SnapshotCheck {
       this.#records += 1;
       take(key, value);
     });
-    // Copy the key, so that it does not keep the chunk in memory.
     if (this.#lastKey !== null) this.#lastKey = Buffer.from(this.#lastKey);
   }
 

@@ -66,7 +66,7 @@ export function encodeChunk(kind: ChunkKind, number: number, body: Buffer): Buff
   return seal(kind, number, chunk);
 }
 
-/** Encodes a chunk of records. Each record is the key and value lengths (4 bytes each), the key and the value. */
+/** Encodes a chunk of records. Each has a key length and a value length (4 bytes each), then the key and the value. */
 export function encodeRecords(number: number, records: readonly (readonly [Buffer, Buffer])[]): Buffer {
   let bytes = CHUNK_HEADER_BYTES;
   for (const [key, value] of records) bytes += RECORD_HEADER_BYTES + key.length + value.length;

@@ -12,7 +12,7 @@ import {
 } from "./snapshot-chunk.js";
 import type { ChunkKind } from "./snapshot-chunk.js";
 
-/** The format of the file wrapper. The chunks inside have their own format number. */
+/** The format version of the file's header. The chunks that follow have their own format version. */
 export const SNAPSHOT_FILE_FORMAT = 1;
 
 const HEAD = /^raftkv-snapshot crc32=([0-9a-f]{8}) bytes=(\d{1,6})$/;
@@ -32,7 +32,6 @@ export interface SnapshotAbout {
   readonly savedAt: string;
 }
 
-/** A snapshot file is corrupt or truncated. */
 export class SnapshotFileError extends StoreError {
   override readonly name = "SnapshotFileError";
   readonly file: string;
@@ -66,7 +65,6 @@ export function encodeAbout({ clusterId, node, version, savedAt }: SnapshotAbout
   return Buffer.concat([Buffer.from(`raftkv-snapshot crc32=${crc} bytes=${body.length}\n`), body]);
 }
 
-/** A chunk and its offset in the file. */
 export interface PlacedChunk {
   readonly kind: ChunkKind;
   readonly bytes: Buffer;
@@ -95,13 +93,11 @@ export class SnapshotFileParser {
   #pieceBytes = 0;
   #wanted = 1;
 
-  /** `file` is used in error messages. */
   constructor(file: string, listener: SnapshotFileListener = {}) {
     this.#file = file;
     this.#listener = listener;
   }
 
-  /** The file header, or null until it has been parsed. */
   get about(): SnapshotAbout | null {
     return this.#about;
   }
@@ -115,7 +111,6 @@ export class SnapshotFileParser {
     return this.#check.records;
   }
 
-  /** The number of chunks verified so far. */
   get chunks(): number {
     return this.#check.next;
   }
@@ -152,7 +147,7 @@ export class SnapshotFileParser {
     );
   }
 
-  /** Parses the next part and returns its size. Returns 0 if it needs more input, which is `#wanted` bytes in total. */
+  /** Parses the next part and returns its size. If the part is incomplete, sets `#wanted` and returns 0. */
   #take(bytes: Buffer): number {
     if (this.#announced === null) return this.#announcement(bytes);
     if (this.#about === null) return this.#aboutLine(bytes, this.#announced);
@@ -219,7 +214,6 @@ export class SnapshotFileParser {
   #verifyChunk(bytes: Buffer): void {
     const { chunk, record } = this.#listener;
     const offset = this.#offset;
-    // The file offset of the next record.
     let at = offset + CHUNK_HEADER_BYTES;
     try {
       const kind = this.#check.add(bytes, (key, value) => {

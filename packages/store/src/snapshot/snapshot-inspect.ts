@@ -28,11 +28,11 @@ export interface SnapshotInspection extends SnapshotAbout {
   readonly changes: number;
   /** The number of keys attached to a lease. */
   readonly attached: number;
-  /** The size of each piece of the small state. */
+  /** The size of each piece of the state other than keys, such as leases and sessions. */
   readonly state: Readonly<Record<string, number>>;
   /** The hash of the contents, as a node would report it for `revision`. */
   readonly hash: string;
-  /** The hash of the contents and the small state, as a node would report it for `index`. */
+  /** The hash of the whole replicated state, as a node would report it for `index`. */
   readonly stateHash: string;
   /** The SHA-256 of the chunks. Two snapshots with the same digest hold the same data. */
   readonly digest: string;
@@ -123,7 +123,7 @@ class Contents {
     return this.#hash.digest("hex");
   }
 
-  /** Changes precede the latest versions, so their offsets are known when a latest version omits its value. */
+  /** A latest version may omit its value, which is then read from its change. All changes come earlier in the file. */
   add(record: Buffer, value: Buffer, offset: number): void {
     if (record[0] === ATTACHED) {
       this.attached += 1;

@@ -4,7 +4,7 @@ import { databasePath } from "../disk/generations.js";
 import { REAL_DISK } from "../options.js";
 import type { StoreDisk } from "../options.js";
 
-/** The durable base of the group's log, which is the entry just before its first one. */
+/** The base of the Raft log, which is the entry just before the log's first entry. */
 export interface LogBegin {
   readonly index: number;
   readonly term: number;
@@ -26,21 +26,21 @@ export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_
   const incoming = await readCheckpointOrDamage(fileSystem, incomingPath(directory));
   if (incoming === null) return;
   await fileSystem.remove(incomingPath(directory));
-  // Sync before removing the data, or a power loss could restore a checkpoint whose database is gone.
+  // Sync before removing the database. Otherwise a power loss could bring back the checkpoint without its database.
   await fileSystem.syncDirectory(directory);
-  // The generation is unknown here. The next open removes it, because no checkpoint refers to it.
+  // A corrupt checkpoint does not identify its database. The next open removes that database as unreferenced.
   if (incoming instanceof StoreCorruptError) return;
   await fileSystem.remove(databasePath(directory, incoming.generation));
 }
 
 /**
- * Completes or discards a snapshot installation that a crash interrupted, and returns true if it installed one. Call it
- * before opening the store.
+ * Completes or discards a snapshot installation that a crash interrupted. Returns true if it installed a snapshot. Call
+ * it before opening the store.
  *
- * The log records the intent to install (S10). Log compaction never moves the log's base past the checkpoint (S4), so a
- * base beyond the checkpoint means that an installation had begun. Otherwise the snapshot is discarded.
- * @throws {StoreCorruptError} the checkpoint that the log needs is corrupt or missing. Opening a store without a
- * checkpoint would discard its data.
+ * An installation begins by moving the log's base to the snapshot's index (S10). Nothing else moves the base past the
+ * store's checkpoint (S4). If the base is past the checkpoint, the installation had begun and is completed here. If
+ * not, the snapshot is discarded.
+ * @throws {StoreCorruptError} the checkpoint is corrupt, or is missing although the log has been compacted.
  */
 export async function settleSnapshot(
   directory: string,

@@ -11,9 +11,9 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
-  /** The receiver resumes garbage collection at `collected`. Removing records twice would leave permanent marks. */
+  /** The receiver resumes garbage collection at `collected`. Starting earlier would leave useless removal marks. */
   readonly position: Position & { readonly collected: number };
-  /** The small state at `position`. */
+  /** The state other than keys, such as leases and sessions, at `position`. */
   readonly state: Promise<SmallState>;
   readonly onClosed: () => void;
   /** Called when a chunk cannot be produced. Returns the error to throw. */
@@ -21,8 +21,8 @@ export interface SnapshotReaderOptions {
 }
 
 /**
- * Streams a snapshot of the store at one applied index, without blocking writes (S10). It must be closed, because it
- * keeps LevelDB's files and the memtables alive.
+ * Streams a snapshot of the store at one applied index, without blocking writes (S10). The reader must be closed,
+ * because it keeps LevelDB's files and the memtables alive.
  *
  * Each chunk is produced once, in order, and kept until `release`, so that an interrupted transfer can resume.
  */
@@ -34,7 +34,7 @@ export class SnapshotReader {
   readonly #hash = createHash("sha256");
   readonly #kept = new Map<number, Buffer>();
   readonly #headMade: Promise<void>;
-  /** The part of the head that has not been sent yet. */
+  /** The unsent part of the head, which is the encoded checkpoint at the start of the snapshot. */
   #head: Buffer = Buffer.alloc(0);
   #made = 0;
   #released = 0;
@@ -96,7 +96,7 @@ export class SnapshotReader {
 
   async #chunk(number: number): Promise<Buffer | null> {
     invariant(number >= this.#released, "a released chunk is not requested again");
-    // Records read before the error are lost. Continuing would produce an incomplete snapshot that looks valid.
+    // The failed chunk's records cannot be read again. Continuing would produce a valid-looking snapshot without them.
     if (this.#failure !== null) throw this.#failure;
     while (number >= this.#made && !this.#ended && !this.#closed) {
       const chunk = await this.#make();
@@ -140,7 +140,6 @@ function encodeEnd(records: number, digest: Buffer): Buffer {
   return body;
 }
 
-/** Returns null if the body is malformed. */
 export function decodeEnd(body: Buffer): { readonly records: number; readonly digest: Buffer } | null {
   if (body.length !== END_BYTES) return null;
   return { records: Number(body.readBigUInt64LE(0)), digest: body.subarray(8) };

@@ -7,10 +7,10 @@ import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 
-/** The kinds of records in a snapshot, which are all kinds except the barrier (see record-keys.ts). */
+/** The kinds of records in a snapshot (see record-keys.ts). */
 const KINDS: readonly number[] = [ATTACHED, CHANGE, LATEST];
 
-/** This range covers all kinds of records. It includes the barrier, which is filtered out. */
+/** This range also contains `BARRIER_KEY`, which `isSnapshotKey` filters out. */
 const RECORD_RANGE = {
   gte: Buffer.from([Math.min(...KINDS)]),
   lt: Buffer.from([Math.max(...KINDS) + 1]),
@@ -31,8 +31,8 @@ export interface SnapshotSource {
 }
 
 /**
- * Lists a point-in-time view of all records in key order. The `L` records come last, and unflushed ones are built from
- * the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
+ * Lists a point-in-time view of all records in key order. The latest versions come last, and include those that are
+ * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
   readonly #iterator: DatabaseIterator;
@@ -73,7 +73,7 @@ export class SnapshotRecords {
       }
       const [key, record] = next;
       this.#audit.add(key, record);
-      // Snapshots use format 1 so that earlier releases can read them, and that format has no such flag.
+      // Earlier releases must be able to read the snapshot, and they do not know the `FOLLOWED` flag.
       if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
       records.push(next);
       bytes += key.length + record.length;

@@ -31,8 +31,8 @@ interface Target {
 }
 
 /**
- * Writes the chunks of one snapshot into a new generation. Calls must not overlap. The snapshot takes effect only after
- * `finish`, and only once the log records it (see `settleSnapshot`).
+ * Writes the chunks of one snapshot into a new database directory. Calls must not overlap. The snapshot takes effect
+ * only after `finish` has been called and the Raft log has recorded the installation (see `settleSnapshot`).
  */
 export class SnapshotWriter {
   readonly #target: Target;
@@ -49,7 +49,6 @@ export class SnapshotWriter {
     return this.#check.next;
   }
 
-  /** True once the last chunk has been added. */
   get complete(): boolean {
     return this.#check.complete;
   }
@@ -61,7 +60,7 @@ export class SnapshotWriter {
   async add(bytes: Buffer): Promise<void> {
     invariant(!this.complete && !this.#closed, "no chunk is added to a complete or closed snapshot");
     const { database } = this.#target;
-    /** A batch cannot mix `L` records (key true) with other records (key false). */
+    /** Latest versions and other records need separate batches. The map's key is `isLatest`. */
     const batches = new Map<boolean, DatabaseBatch>();
     const batchOf = (isLatest: boolean): DatabaseBatch => {
       const batch = batches.get(isLatest) ?? database.batch();
@@ -98,7 +97,6 @@ export class SnapshotWriter {
     return head;
   }
 
-  /** Discards the received data. */
   async abort(): Promise<void> {
     const { directory, disk, generation } = this.#target;
     await this.#close();

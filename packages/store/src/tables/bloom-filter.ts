@@ -13,8 +13,9 @@ const BIT_INDEX_BITS = 9;
 const BIT_INDEX_MASK = LINE_BITS - 1;
 
 /**
- * A blocked Bloom filter, which lets a lookup skip tables that do not have the key. The number of lines is a power of
- * two. See Putze, Sanders and Singler, "Cache-, hash- and space-efficient Bloom filters" (2007).
+ * A blocked Bloom filter, which lets a lookup skip tables that do not have the key. The filter consists of a
+ * power-of-two number of cache lines. See Putze, Sanders and Singler, "Cache-, hash- and space-efficient Bloom filters"
+ * (2007).
  */
 export class BloomFilter {
   readonly bytes: Buffer;
@@ -25,7 +26,6 @@ export class BloomFilter {
     this.#lineMask = bytes.length / LINE_BYTES - 1;
   }
 
-  /** Creates an empty filter for up to `keysMax` keys. */
   static for(keysMax: number): BloomFilter {
     return new BloomFilter(Buffer.alloc(linesFor(keysMax) * LINE_BYTES));
   }
@@ -35,7 +35,10 @@ export class BloomFilter {
     return Number.isInteger(lines) && lines > 0 && Number.isInteger(Math.log2(lines));
   }
 
-  /** Returns the filter shrunk to the size that `keys` keys need. This instance must not be used afterwards. */
+  /**
+   * Shrinks the filter to the size needed for `keys` keys, by ORing its halves together. This instance is invalid
+   * afterwards.
+   */
   async folded(keys: number): Promise<BloomFilter> {
     const { buffer, byteOffset, length } = this.bytes;
     const words = new Int32Array(buffer, byteOffset, length / Int32Array.BYTES_PER_ELEMENT);
@@ -56,7 +59,6 @@ export class BloomFilter {
     this.#setThree(line, secondBits(hash));
   }
 
-  /** Returns false if no key with this hash was added. */
   mayHave(hash: number): boolean {
     const line = (hash & this.#lineMask) * LINE_BYTES;
     return this.#hasThree(line, firstBits(hash)) && this.#hasThree(line, secondBits(hash));

@@ -5,7 +5,7 @@ import type { Table } from "./table.js";
 
 /** The usual maximum size of one read from a table. */
 const READ_BYTES_MAX = 64 * 1024;
-/** A long scan reads a range up to this size in one call, because each read costs as much as 200 entries. */
+/** A long scan reads its whole range at once if it is at most this size. Each read costs as much as 200 entries. */
 const WHOLE_BYTES_MAX = 512 * 1024;
 
 /** The keys in [from, to), in ascending or descending order. */
@@ -16,8 +16,8 @@ export interface Span {
 }
 
 /**
- * A cursor over entries. While `isAtEntry` is true, `bytes`, `from` and `offsets` locate the current entry. Otherwise the
- * cursor has ended or the caller must await `load`.
+ * A cursor over table entries. While `isAtEntry` is true, `bytes`, `from` and `offsets` locate the current entry. If
+ * both `isAtEntry` and `hasEnded` are false, the caller must await `load`.
  */
 export abstract class EntryCursor {
   bytes: Buffer = Buffer.alloc(0);
@@ -36,7 +36,6 @@ export abstract class EntryCursor {
     this.rank = rank;
   }
 
-  /** Moves to the next entry if it is already loaded. */
   advance(): void {
     this.#left -= 1;
     this.isAtEntry = this.#left > 0;
@@ -87,7 +86,7 @@ export class MemoryCursor extends EntryCursor {
   }
 }
 
-/** A cursor over a table. A short scan reads one block first and then more, while a long scan starts large. */
+/** A cursor over one table. A short scan starts with a one-block read, and a long scan starts with a large read. */
 export class TableCursor extends EntryCursor {
   readonly #table: Table;
   readonly #span: Span;
@@ -122,7 +121,7 @@ export class TableCursor extends EntryCursor {
     const starts: number[] = [];
     const start = table.blockStart(first);
     for (let block = first; block < end; block++) {
-      // File offsets are doubles in V8. `| 0` keeps the buffer offsets integers (see `ChangeMemory.locate`).
+      // V8 holds the file offsets as doubles. `| 0` converts them to integers, which are faster as buffer offsets.
       const at = (table.blockStart(block) - start) | 0;
       const blockEnd = (table.blockStart(block + 1) - start) | 0;
       checkBlock(bytes.subarray(at, blockEnd), start + at, table.path);

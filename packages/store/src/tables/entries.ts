@@ -43,7 +43,7 @@ export class EntryOffsets {
   }
 }
 
-/** The offset after the varint that `readRest` last read. Returning it with the value would allocate a pair. */
+/** The offset after the varint that `readRest` last read. It is a variable because returning a pair would allocate. */
 let restEnd = 0;
 
 /** Reads the rest of a varint that began with the byte `first`. An overlong varint gives an impossibly large value. */
@@ -64,7 +64,6 @@ function readRest(bytes: Buffer, from: number, first: number): number {
   return Number.MAX_SAFE_INTEGER;
 }
 
-/** Writes a number as unsigned LEB128 at `at`, and returns the offset after it. */
 export function writeVarint(target: Buffer, at: number, number: number): number {
   let rest = number;
   let to = at;
@@ -85,7 +84,7 @@ export function copyBytes(source: Uint8Array, from: number, to: number, target: 
   }
   let i = from;
   let next = at;
-  // Unrolling this loop saves a third of its time, because V8 rechecks both buffers in each iteration.
+  // V8 rechecks both buffers in each iteration, so unrolling makes this loop a third faster.
   for (; i + 4 <= to; i += 4, next += 4) {
     target[next] = source[i] ?? 0;
     target[next + 1] = source[i + 1] ?? 0;
@@ -146,7 +145,6 @@ export interface EntrySource {
   next(): boolean;
 }
 
-/** Produces the entries of a sorted list. */
 export class ListedEntries implements EntrySource {
   readonly countMax: number;
   readonly bytes: Buffer;
@@ -224,7 +222,7 @@ export class EntryList {
     this.#lastKeyTo = a.keyTo;
   }
 
-  /** Merges `other` into this list, and its entries win. Both lists must be sorted, and this list stays sorted. */
+  /** Merges the sorted list `other` into this sorted list. If both have a key, the entry from `other` wins. */
   addAll(other: EntryList): void {
     if (this.#isBefore(other)) {
       this.#append(other);
@@ -244,7 +242,7 @@ export class EntryList {
     this.sort();
   }
 
-  /** Returns true if `other` is contiguous and all of its keys sort after this list's, so that it can be appended. */
+  /** Returns true if `other` can simply be appended, because it is contiguous and its keys all sort after ours. */
   #isBefore(other: EntryList): boolean {
     if (!other.#isDense || other.count === 0) return false;
     if (this.count === 0) return true;
@@ -269,7 +267,6 @@ export class EntryList {
     return { bytes: this.#bytes, starts: this.#starts, count: this.#starts.length };
   }
 
-  /** Records the key in [from, to) as the last key, and tracks whether the list is still sorted. */
   #noteKey(from: number, to: number): void {
     const bytes = this.#bytes;
     if (this.#starts.length > 0 && this.#isAscending)

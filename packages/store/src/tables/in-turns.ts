@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { nextTurn } from "../bytes/turns.js";
 
-/** Processing this much blocks the event loop for half a millisecond (C5). A Bloom filter can be 128 MiB. */
+/** Processing this many bytes blocks the event loop for half a millisecond (C5). */
 const BYTES_PER_TURN = 1024 * 1024;
 
 /** Calls `act` for consecutive parts of [0, length), yielding to the event loop between them. */

@@ -1,6 +1,6 @@
 /**
- * Bytes beyond this length are compared by `Buffer.compare`, whose call overhead equals about 100 loop iterations.
- * Otherwise one lookup among 64 KiB keys with a common prefix would take a millisecond (C5).
+ * The first bytes of a key are compared in a loop, because calling `Buffer.compare` costs as much as 100 iterations.
+ * Bytes beyond this length are left to `Buffer.compare`, which is much faster for long common prefixes (C5).
  */
 const SHORT_BYTES = 128;
 

@@ -35,7 +35,7 @@ export async function readManifest(fileSystem: FileSystem, location: string): Pr
   return bytes === null ? null : decodeManifest(bytes, path);
 }
 
-/** Replaces the manifest atomically and durably. Its tables and their directory entries must already be durable. */
+/** Replaces the manifest atomically and durably. The tables that it lists must already be durable. */
 export async function writeManifest(
   fileSystem: FileSystem,
   location: string,
@@ -58,7 +58,7 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(0, headEnd)));
   if (head === null) throw new StoreCorruptError(path, "the head of a manifest", "another first line");
   const [, format = "", crc = "", length = ""] = head;
-  // A different number means corruption, because a newer store would have been rejected by its checkpoint first.
+  // This is corruption, not a newer format. A store from a newer release is rejected when its checkpoint is read.
   if (Number(format) !== MANIFEST_FORMAT)
     throw new StoreCorruptError(path, `format ${MANIFEST_FORMAT}`, format);
   const body = bytes.subarray(headEnd + 1);

@@ -5,7 +5,7 @@ const FAN_IN = 8;
 /** The maximum table size in the first tier. Each further tier is FAN_IN times larger. */
 const FIRST_TIER_BYTES = 4 * 1024 * 1024;
 
-/** All tables are merged once the removals reach both this count and this share of the entries. */
+/** All tables are merged once the removals (tombstones) reach both this count and this share of all entries. */
 const REMOVALS_MIN = 10_000;
 const REMOVALS_PART = 1 / 4;
 
@@ -17,11 +17,11 @@ export interface MergePlan {
 
 /**
  * Picks the next tables to merge from a newest-first list, or returns null. This is size-tiered compaction, as in
- * Cassandra. Adjacent tables of one tier are merged once there are enough of them, along with any smaller tables in
- * between, so each entry is rewritten once per tier.
+ * Cassandra. Once FAN_IN tables of one tier have accumulated, they are merged along with any smaller tables between
+ * them. Each entry is therefore rewritten once per tier.
  *
- * Small tables that are older than a larger one can never fill their tier, so they are merged right away. Otherwise
- * alternating small and large flushes would leave hundreds of tables.
+ * New tables are added only at the front, so small tables behind a larger table never get more neighbours. They are
+ * merged right away, because alternating small and large flushes would otherwise leave hundreds of tables.
  */
 export function planMerge(tables: readonly TableSize[]): MergePlan | null {
   const tiers = tables.map(({ bytes }) => tierOf(bytes));
@@ -47,8 +47,8 @@ function tierOf(bytes: number): number {
 }
 
 /**
- * Returns true if there are enough removals to justify merging all tables. Only a merge that includes the oldest table
- * can drop a removal, and until then every scan has to step over it.
+ * Returns true if there are enough removals to justify merging all tables. Scans must step over every removal, and only
+ * a merge that includes the oldest table can drop removals.
  */
 export function isMergeOfAllDue(tables: readonly TableSize[]): boolean {
   const removals = tables.reduce((sum, size) => sum + (size.removals ?? 0), 0);

@@ -10,7 +10,9 @@ import type { TableSize } from "./table-writer.js";
 
 /** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
-/** Filling an entry may read LevelDB, so a filling merge also checks the clock this often and yields after TURN_MS. */
+/**
+ * Inlining a value may read LevelDB, so a merge that inlines also yields after TURN_MS. It checks the clock this often.
+ */
 const ENTRIES_PER_CLOCK_CHECK = 16;
 const TURN_MS = 1;
 /** This key sorts after every stored key. */
@@ -26,7 +28,7 @@ export interface EntryFiller {
   fill(bytes: Buffer, offsets: EntryOffsets): boolean;
 }
 
-/** Asks a merge to fill the entries with keys in [from, to), adding about `bytesMax` bytes at most. */
+/** Asks a merge to run `filler` on the keys in [from, to), until about `bytesMax` bytes have been added. */
 export interface Filling {
   readonly from: Buffer;
   readonly to: Buffer;

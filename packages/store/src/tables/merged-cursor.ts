@@ -1,16 +1,12 @@
 import type { EntryCursor } from "./cursor.js";
 import { compareKeys } from "./key-order.js";
 
-/**
- * Merges several cursors. Each key appears once, with its newest entry, which may be a removal.
- *
- *     for (await merged.load(); merged.current !== null; merged.isLoaded || (await merged.load())) { …; merged.advance(); }
- */
+/** Merges several cursors. Each key appears once, with its newest entry, which may be a removal. */
 export class MergedCursor {
   /** The number of entries skipped because a newer entry has the same key. */
   shadowed = 0;
   readonly #sign: 1 | -1;
-  /** The cursors, sorted by their distinct current keys. An array beats a heap, since the first usually stays first. */
+  /** The cursors, sorted by current key. The first cursor usually stays first, so an array is faster than a heap. */
   readonly #heads: EntryCursor[] = [];
   /** The cursors that must be loaded before the next key is known. */
   #empty: EntryCursor[];
@@ -20,7 +16,7 @@ export class MergedCursor {
     this.#empty = [...cursors];
   }
 
-  /** True if `current` is valid (null at the end). Otherwise the caller must await `load`. */
+  /** True if `current` is valid. Otherwise the caller must await `load`. At the end, `current` is null. */
   get isLoaded(): boolean {
     return this.#empty.length === 0;
   }

@@ -3,13 +3,15 @@ import type { EntryFiller, Filling } from "./merge-tables.js";
 import type { TableSize } from "./table-writer.js";
 
 export const SCAN_STEPS_PER_ENTRY = 3;
-/** Fewer wasted steps are never worth a merge, however small the tables are. */
+/** A merge is never triggered by fewer wasted steps than this, however small the tables are. */
 const STEPS_MIN = 100_000;
 
 /**
- * Counts the scan work that a full merge would save: skipping outdated entries and looking up values that are not
- * inlined. The merge is triggered once scans have wasted about as much time as it takes. It therefore at most doubles
- * their cost, and a store that is never scanned never pays for it. LevelDB's seek compaction works similarly.
+ * Counts the scan work that merging all tables would save. Each outdated entry that a scan skips is one wasted step,
+ * and so is each value that a scan must look up outside the tables.
+ *
+ * A merge is triggered when the wasted steps have cost about as much time as the merge would. Merging therefore at most
+ * doubles the cost of scans, and a store without scans never pays for it. LevelDB's seek compaction is similar.
  */
 export class ScanWaste {
   readonly #stepsPerEntry: number;

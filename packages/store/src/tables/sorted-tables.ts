@@ -24,10 +24,12 @@ import type { TablesView } from "./table-scan.js";
 
 /** With more tables than this, writers wait for merges. */
 const TABLES_MAX = 64;
-/** A merge pauses this long between slices, minus 1 ms per TABLES_PER_REST_MS tables, so not at all with 48. */
+/**
+ * A merge pauses for 4 ms between slices of work. Every 12 tables shorten the pause by 1 ms, so that merges catch up.
+ */
 const REST_MS_MAX = 4;
 const TABLES_PER_REST_MS = 12;
-/** Inlined values stay on disk, so they may use only this share of the space that a merge has to spare. */
+/** A merge may use this share of its spare disk space to inline values. The share is small, as they stay on disk. */
 const FILLING_SHARE = 1 / 8;
 
 export interface TablesOptions {
@@ -41,16 +43,15 @@ export interface TablesOptions {
 /**
  * A log-structured merge tree (O'Neil et al., 1996). Writes are buffered in memory and flushed as immutable sorted
  * tables, and tables of similar size are merged. There is no write-ahead log, so a crash loses unflushed writes.
- * Flushes become durable in order.
+ * Flushes become durable in order. docs/internals/storage-format.md describes the format.
  *
- * LevelDB's leveled compaction is a poor fit for random keys. With 10 million keys it rewrites each one about twenty
- * times, at 10 µs of CPU per put, compared with three times here. docs/internals/storage-format.md has the format.
+ * LevelDB's leveled compaction is a poor fit for random keys. With 10 million keys, LevelDB rewrites each key about
+ * twenty times, which costs 10 µs of CPU per put. This class rewrites each key about three times.
  */
 export class SortedTables implements Records {
   readonly location: string;
   readonly #fileSystem: FileSystem;
   readonly #writeBufferBytes: number;
-  /** The write buffer. */
   #memory = new EntryList();
   /** The previous write buffer, while it is being flushed. */
   #flushing: EntryList | null = null;
@@ -76,7 +77,7 @@ export class SortedTables implements Records {
     this.#revision = opened.revision;
   }
 
-  /** The revision passed to the last `add`, even before a restart, or null if there was none. */
+  /** The revision passed to the last `add`, or null if there was none. It survives restarts. */
   get revision(): number | null {
     return this.#revision;
   }
@@ -142,7 +143,6 @@ export class SortedTables implements Records {
     return new TableIterator(this.scan({ ...options, isLong: false }), options.highWaterMarkBytes);
   }
 
-  /** Scans a point-in-time view of the records. */
   scan(options: LatestOptions): TableScan {
     const view = this.#retainedView();
     return new TableScan(view, options, this.#waste, () => {
@@ -161,7 +161,6 @@ export class SortedTables implements Records {
     return Promise.resolve(bytes);
   }
 
-  /** Makes all earlier writes durable. */
   async flush(): Promise<void> {
     // After `close`, the directory may have been reopened or removed.
     if (this.#isClosed) throw new StoreClosedError();
@@ -170,8 +169,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Durably writes `entries` as a new table. Concurrent writes are ordered before it, so they must use other keys.
-   * `revision` must be an upper bound on the revisions of all records, including the new ones.
+   * Durably writes `entries` as a new table. A batch written during the call counts as older than the table, so it must
+   * not use the same keys. `revision` must be an upper bound on the revisions of all records, old and new.
    */
   async add(entries: EntrySource, revision: number): Promise<void> {
     this.#assertWritable();
@@ -250,7 +249,6 @@ export class SortedTables implements Records {
     this.#mergeWhatIsDue();
   }
 
-  /** Starts merging in the background, unless a merge is already running. */
   #mergeWhatIsDue(): void {
     this.#merging ??= this.#merge(null)
       // The next write reports the error.
@@ -284,8 +282,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Throttles a merge to about a twentieth of the event loop's time, or more if tables pile up. A large merge takes
-   * minutes, so it also runs the merges of newer tables here. Otherwise those would pile up and stall writers.
+   * Pauses a merge, so that it uses about a twentieth of the event loop's time, or more if tables pile up. A large
+   * merge takes minutes, so tables that were added in the meantime are merged here. Otherwise they would stall writers.
    */
   async #pause(newest: Table | null): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
@@ -295,8 +293,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Returns the space left if a merge may use half of the free disk space. A merge needs as much space as its inputs,
-   * and ENOSPC would stop the node (W12). If the result is negative, the merge is retried after the next flush.
+   * Returns half of the free disk space minus the size of `tables`. A merge needs as much space as its inputs, and a
+   * full disk would stop the node (W12). If the result is negative, the merge waits until after the next flush.
    */
   async #spareBytes(tables: readonly Table[]): Promise<number> {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
@@ -358,7 +356,6 @@ export class SortedTables implements Records {
 }
 
 interface Opened {
-  /** The tables, newest first. */
   readonly tables: readonly Table[];
   readonly next: number;
   readonly revision: number | null;

@@ -19,7 +19,6 @@ const INDEX_CRC_AT = 36;
 const FILTER_CRC_AT = 40;
 const FOOTER_CRC_AT = 44;
 export const FOOTER_BYTES = 48;
-/** 48 bits are enough for any file size. */
 const SIZE_BYTES = 6;
 
 export interface Footer {

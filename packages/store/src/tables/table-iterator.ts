@@ -10,7 +10,6 @@ export class TableIterator implements DatabaseIterator {
   readonly #scan: TableScan;
   readonly #bytesMax: number;
 
-  /** One `nextv` call stops once it has `bytesMax` bytes, but returns at least one record. */
   constructor(scan: TableScan, bytesMax: number) {
     this.#scan = scan;
     this.#bytesMax = bytesMax;

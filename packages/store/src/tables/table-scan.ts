@@ -39,7 +39,9 @@ export class TableScan extends MergedCursor implements LatestRecords {
     this.#waste.lookedUp(values, this.#span, filler);
   }
 
-  /** Stays false after a failed read. The cursors have skipped the failed blocks, so retrying would lose data (S10). */
+  /**
+   * Stays false after a failed read. The cursors have moved past the unread blocks, so a retry would skip data (S10).
+   */
   override get isLoaded(): boolean {
     return this.#failure === null && super.isLoaded;
   }

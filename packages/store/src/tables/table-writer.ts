@@ -28,7 +28,6 @@ export interface TableSize {
 export class TableWriter {
   readonly #file: WritableFile;
   readonly #filter: BloomFilter;
-  /** The output buffer. */
   #out: Buffer = Buffer.allocUnsafeSlow(WRITE_BYTES + 2 * BLOCK_BYTES);
   #used = 0;
   #written = 0;
@@ -36,7 +35,10 @@ export class TableWriter {
   #blockFrom = 0;
   /** The current block ends once it reaches this size. */
   #blockBytes = BLOCK_BYTES;
-  /** The current block's index key: the shortest prefix of its first key that sorts after the previous key. */
+  /**
+   * The current block's key in the index. It is the shortest prefix of the block's first key that sorts after the
+   * previous block.
+   */
   #separator: Buffer = Buffer.alloc(0);
   #lastKeyFrom = 0;
   #lastKeyTo = 0;
@@ -57,7 +59,6 @@ export class TableWriter {
     return new TableWriter(await fileSystem.createFile(path), entriesMax);
   }
 
-  /** True if enough data is buffered to call `writeOut`. */
   get isFull(): boolean {
     return this.#blockFrom >= WRITE_BYTES;
   }
@@ -65,7 +66,8 @@ export class TableWriter {
   /** Adds the entry in bytes[from, offsets.to). */
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block that was enlarged because of a long separator ends early once a short separator is possible.
+    // A block may exceed BLOCK_BYTES (see `#separate`). End it here if this key would give the next block a short
+    // separator.
     const open = this.#used - this.#blockFrom;
     if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
       this.#endBlock();
@@ -82,7 +84,6 @@ export class TableWriter {
     if (this.#used - this.#blockFrom >= this.#blockBytes) this.#endBlock();
   }
 
-  /** Writes the blocks that are complete. */
   async writeOut(): Promise<void> {
     const complete = this.#out.subarray(0, this.#blockFrom);
     await this.#file.write(complete);
@@ -126,14 +127,14 @@ export class TableWriter {
   }
 
   /**
-   * Computes the separator for a new block. It must run before the block's first entry is copied, which may overwrite
-   * the previous key. That key survives `writeOut`, which moves fewer bytes than it has written.
+   * Computes the separator for a new block from the previous key, which is still in `#out` even after `writeOut`. Call
+   * this before copying the block's first entry, because the copy may overwrite the previous key.
    */
   #separate(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
-    // The index stays in memory, so long separators get larger blocks to keep it small relative to the table.
+    // The index stays in memory. To keep it small, a block with a long separator is allowed to grow larger.
     this.#blockBytes = Math.max(
       BLOCK_BYTES,
       Math.min(BYTES_PER_INDEX_BYTE * this.#separator.length, BLOCK_BYTES_MAX),

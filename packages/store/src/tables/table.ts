@@ -28,7 +28,7 @@ export class BlockScratch {
     return number === this.#number ? this.#block : null;
   }
 
-  /** Returns a buffer to read the block into, and caches it as that block. */
+  /** Returns the buffer into which the caller must read block `number`. `get` then returns that buffer. */
   take(number: number, length: number): Buffer {
     this.#number = number;
     this.#block = length <= SCRATCH_BYTES ? this.#bytes.subarray(0, length) : Buffer.allocUnsafeSlow(length);
@@ -38,13 +38,13 @@ export class BlockScratch {
 
 const SCRATCH = new BlockScratch();
 
-/** An immutable table. Its index and filter are in memory, and its blocks are left to the OS page cache. */
+/** An immutable table file. Its index and Bloom filter are in memory. Its blocks are cached only by the OS. */
 export class Table {
   readonly number: number;
   readonly size: TableSize;
   readonly path: string;
   readonly #file: ReadableFile;
-  /** The concatenated separator keys of all blocks, and the end offset of each. */
+  /** The index keys of all blocks, concatenated, and the offset at which each key ends. */
   readonly #firstKeys: Buffer;
   readonly #firstKeyEnds: Uint32Array;
   /** The file offset of each block, followed by the end offset of the last block. */
@@ -96,7 +96,7 @@ export class Table {
     return low - 1;
   }
 
-  /** Returns a block's file offset. Passing `blocks` gives the end of the last block. */
+  /** Returns a block's file offset. `blockStart(this.blocks)` is the end of the last block. */
   blockStart(block: number): number {
     return this.#blockStarts[block] ?? 0;
   }
@@ -138,7 +138,7 @@ export class Table {
     return block;
   }
 
-  /** Adds a reference, which keeps the file open until `release`, even if it is unlinked. */
+  /** Adds a reference. The file stays readable until `release`, even if it is deleted. */
   retain(): void {
     this.#users += 1;
   }
@@ -194,7 +194,7 @@ async function readChecked(
   return bytes;
 }
 
-/** Decodes the index. Each entry is a separator length, a block length and the separator. It overwrites `index`. */
+/** Decodes the index, overwriting `index`. Each entry holds a key length, a block length and the block's index key. */
 async function readIndex(index: Buffer, footer: Footer, path: string): Promise<Omit<TableParts, "filter">> {
   const offsets = new EntryOffsets();
   const firstKeyEnds = new Uint32Array(footer.blocks);
