@@ -6,7 +6,7 @@ const BOUNDS_SECONDS = [
 ];
 const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
-/** A Prometheus histogram of durations. It counts in a plain array, because every write is observed. */
+/** A Prometheus histogram of durations. It uses a plain array for speed, because it runs on every write. */
 export class DurationHistogram {
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1);
   #sumMs = 0;
@@ -31,7 +31,7 @@ export class DurationHistogram {
       get: () => ({ name, help, type: "histogram", aggregator: "sum", values: this.#values(name) }),
       reset: () => undefined,
     };
-    // The registry uses only the members defined above.
+    // The cast is safe, because the registry uses only the properties defined above.
     registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
   }
 

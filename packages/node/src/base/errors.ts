@@ -9,7 +9,7 @@ export const EXIT = {
   removed: 77,
 } as const;
 
-/** The data directory cannot be used as requested. The message describes its state and the options. */
+/** The data directory cannot be used as requested. The message says what is wrong and what to do. */
 export class DataDirectoryError extends Error {
   override readonly name = "DataDirectoryError";
   readonly code: "NO_DATA" | "NOT_MOUNTED" | "FOREIGN_DATA" | "DAMAGED" | "REMOVED" | "UNFINISHED";
@@ -21,8 +21,8 @@ export class DataDirectoryError extends Error {
 }
 
 /**
- * This replica's hash differs from the majority's at the same index. The cause and extent are unknown, so the node must
- * be replaced by a new member with an empty directory.
+ * This replica's hash differs from the majority's at the same index. The cause and extent of the difference are
+ * unknown, so the node must be replaced by a new member with an empty directory.
  */
 export class ReplicaDiffersError extends Error {
   override readonly name = "ReplicaDiffersError";
@@ -58,7 +58,6 @@ export class ReplicaDiffersError extends Error {
 /** Listen errors that retrying cannot fix. After any other error, the address or port may become available. */
 const LASTING_LISTEN_FAULTS = new Set(["EACCES", "EPERM", "EINVAL", "EAFNOSUPPORT"]);
 
-/** The process cannot listen on a configured address. */
 export class ListenError extends Error {
   override readonly name = "ListenError";
   readonly code = "LISTEN_FAILED";
@@ -101,7 +100,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   STORE_OPEN_FAILED: EXIT.storage,
 };
 
-/** Socket errors. They have a `syscall` like file system errors, but do not indicate a storage failure. */
+/** Socket errors. Like file system errors they have a `syscall` field, but they are not storage failures. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",
   "ECONNREFUSED",

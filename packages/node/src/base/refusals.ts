@@ -12,7 +12,6 @@ const OVERLOADED_RETRY_MS = 100;
 /** Long enough for another member to be elected. */
 const NO_SPACE_RETRY_MS = 100;
 
-/** The refusal that a non-leader gives to a write. */
 export function notLeader(leader: LeaderHint | null): RequestRefusal {
   return leader === null
     ? unavailable("no leader is known")
@@ -39,7 +38,6 @@ export function noSpace(freeBytes: number, neededBytes: number): RequestRefusal 
   };
 }
 
-/** Converts the Raft core's rejection of a proposal into a refusal for the client. */
 export function rejected(reason: RejectionReason, leader: LeaderHint | null): RequestRefusal {
   switch (reason) {
     case "overloaded":

@@ -3,8 +3,8 @@ import { createHash } from "node:crypto";
 const CHECKSUM = /^sha256:[\da-f]{16}$/u;
 
 /**
- * Serializes `fields` as JSON with a checksum, which is placed on the line of the opening brace. An older version that
- * rewrites the file keeps the stale checksum but moves it to its own line, so the two cases can be told apart.
+ * Serializes `fields` as JSON, with a checksum on the line of the opening brace. The position matters: when an older
+ * version rewrites the file, it keeps the stale checksum but moves it to its own line. Such a file is not damaged.
  */
 export function checkedJson(fields: object): string {
   return `{ "checksum": "${checksumOf(fields)}",${JSON.stringify(fields, null, 2).slice(1)}\n`;
@@ -19,7 +19,7 @@ export function parseCheckedJson(text: string): { readonly fields: object; reado
   if (typeof parsed !== "object" || parsed === null) throw new Error("it is not a JSON object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
-  // A file whose `checksum` key is damaged must not be mistaken for a file without a checksum.
+  // Look at the values too. If damage hit the name `checksum`, the file would otherwise pass as an older one.
   const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
   if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");

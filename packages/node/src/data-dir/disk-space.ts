@@ -21,7 +21,7 @@ export interface DiskSpaceOptions {
 /** Each written byte may be stored three times at once: in the Raft log, in LevelDB's log and in a table. */
 const COPIES = 3;
 
-/** To prevent flapping, free space must rise this fraction above a threshold before the threshold is cleared. */
+/** To prevent flapping, recovery requires free space to exceed the threshold by this fraction. */
 const HYSTERESIS = 1 / 16;
 
 /**
@@ -36,9 +36,10 @@ export interface SpaceThresholds {
 
 /**
  * Computes the thresholds. The node needs one whole log segment to store its term and vote, and a reserve for one
- * checkpoint. The reserve is at most half of the file system, since LevelDB may rewrite all its data before it deletes
- * the old files. `admit` is above `append`, so followers with equal disks can store whatever the leader accepted.
- * `spare` is higher still, which leaves time for a checkpoint to free space before writes are rejected.
+ * checkpoint. Half of the file system is always enough reserve, even if LevelDB rewrites all of its data.
+ *
+ * `admit` is above `append`, so that followers with equal disks can store whatever the leader accepted. `spare` is
+ * higher still, which leaves time for a checkpoint to free space before writes are rejected.
  */
 export function watermarks(
   totalBytes: number,
@@ -54,8 +55,8 @@ export function watermarks(
 }
 
 /**
- * Monitors free space in the data directory, so that the log and LevelDB never hit ENOSPC (W12), which is fatal (W1).
- * It checks periodically, and immediately when recent writes may have crossed a threshold.
+ * Monitors free space in the data directory (W12), because an ENOSPC in the log or LevelDB would be fatal (W1). It
+ * checks periodically, and also as soon as recent writes may have crossed a threshold.
  */
 export class DiskSpace {
   readonly #options: DiskSpaceOptions;
@@ -107,11 +108,10 @@ export class DiskSpace {
     return Math.ceil(this.#thresholds.admit * (this.#admits ? 1 : 1 + HYSTERESIS));
   }
 
-  /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     const { admit, append } = this.#thresholds;
-    // Below `admit` a follower still accepts entries, so the next threshold must be watched just as closely.
+    // Watch the next threshold down. Below `admit`, a follower still accepts entries until it reaches `append`.
     const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
     if (this.#freeBytes - this.#spentBytes < next) void this.#check();
   }
@@ -167,7 +167,7 @@ export class DiskSpace {
     );
   }
 
-  /** Logs the first failed check only. The last successful check stays in effect. */
+  /** Logs only the first failure. The result of the last successful check stays in effect. */
   #warnOfFailure(error: Error): void {
     if (this.#warnedOfFailure) return;
     this.#warnedOfFailure = true;

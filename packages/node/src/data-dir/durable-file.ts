@@ -6,7 +6,7 @@ export function replaceFileDurably(path: string, text: string): void {
   const temporary = `${path}.tmp`;
   const file = openSync(temporary, "w", 0o600);
   try {
-    // Unlike writeFileSync, writeSync may write only part of the text (W9).
+    // writeFileSync writes all of the text, whereas writeSync may write only a part (W9).
     writeFileSync(file, text);
     fsyncSync(file);
   } finally {
@@ -26,7 +26,6 @@ export function syncDirectory(path: string): void {
   }
 }
 
-/** Whether a write failed because the disk is full or the user's quota is exceeded. */
 export function isDiskFull(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "ENOSPC" || code === "EDQUOT";

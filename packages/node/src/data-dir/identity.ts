@@ -11,7 +11,6 @@ import { ConfigurationError } from "../settings/settings.js";
 
 const FORMAT = 1;
 
-/** A member as this node knows it. */
 export interface MemberRecord {
   readonly name: string;
   /** Null until the first handshake with the member (R25). */
@@ -42,7 +41,7 @@ export interface NodeRecord {
   readonly clusterId: string | null;
   /** How the directory was created. A joining node waits until the cluster has added it. */
   readonly start: "init" | "join";
-  /** Whether this server has taken part in Raft. If so, its log must exist, because it holds its votes (R25). */
+  /** Whether this server has taken part in Raft. If so, the log must exist, since it records the votes (R25). */
   readonly begun: boolean;
   readonly members: readonly MemberRecord[];
   /** Members that only an earlier `--initial-cluster` listed. No other server may take their names (R25). */
@@ -53,9 +52,9 @@ export interface NodeRecord {
   readonly membersIndex: number;
   /** Whether the cluster has removed this server, which must then never serve again. */
   readonly removed: boolean;
-  /** Whether `force-new-cluster` was interrupted, so that the log may lack the new configuration. */
+  /** Whether `force-new-cluster` was interrupted. If so, the log may lack the new configuration. */
   readonly unfinished: boolean;
-  /** The evidence that the directory is an outdated copy (R27), if it was found to be one. */
+  /** If the directory was found to be an outdated copy, the evidence for that (R27). */
   readonly olderCopy?: string | undefined;
 }
 
@@ -64,8 +63,8 @@ function recordPath(dataDir: string): string {
 }
 
 /**
- * Checks that the directory can be used with these options (R25). It writes nothing.
- * @throws {DataDirectoryError} if it is empty and neither --init nor --join was given, or its contents are unusable.
+ * Checks that the directory can be used with these options, without writing anything (R25).
+ * @throws {DataDirectoryError} if the directory is unusable, or is empty and neither --init nor --join was given.
  */
 export function checkDataDirectory(options: NodeOptions): void {
   const { dataDir, name, start } = options;
@@ -122,7 +121,7 @@ export function createDirectory(path: string): string | null {
       syncDirectory(dirname(at));
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      // A directory that is unreadable or cannot be synced was not created by this node.
+      // If an ancestor cannot be read or synced, this node did not create it, so stop there.
       if (code === "EACCES" || code === "EPERM" || code === "EINVAL" || code === "EROFS") break;
       throw error;
     }
@@ -150,7 +149,7 @@ export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRec
   return record;
 }
 
-/** A full disk must not prevent startup, so the checksum is then left for the next start. */
+/** Adds a checksum to an older node.json. If the disk is full, the node starts anyway and retries next time. */
 function addChecksum(dataDir: string, record: NodeRecord): void {
   try {
     saveRecord(dataDir, record);
@@ -160,7 +159,6 @@ function addChecksum(dataDir: string, record: NodeRecord): void {
   }
 }
 
-/** Returns a random id, so that server ids are never reused (R25). */
 export function newServerId(): string {
   return randomBytes(8).toString("hex");
 }
@@ -171,7 +169,6 @@ export function openRecordOf(dataDir: string): NodeRecord {
   throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node`);
 }
 
-/** Returns the record of a new node, with a fresh server id (R25). */
 export function newRecord(
   name: string,
   members: readonly InitialMember[],
@@ -200,7 +197,7 @@ export function newRecord(
   };
 }
 
-/** Returns the members in `--initial-cluster`, and adds this node if it is a joining node that is not listed. */
+/** Returns the members in `--initial-cluster`, plus this node if it is joining and not listed there. */
 function membersAtStart({
   advertisePeer,
   initialCluster,
@@ -212,8 +209,8 @@ function membersAtStart({
 }
 
 /**
- * Updates a stored record from the current options. The client address is always the one advertised now. Until the
- * cluster has formed, the members and their addresses also come from the options, so a wrong list can be corrected.
+ * Updates a stored record from the current options. The client address always comes from the options. Until the cluster
+ * has formed, the members and their addresses do too, so that an operator can correct a wrong list.
  */
 function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   const client = formatHostPort(options.advertiseClient);
@@ -231,7 +228,7 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/** Whether `--initial-cluster` replaces the stored list. It must not after a restore or a change of start mode. */
+/** Whether `--initial-cluster` replaces the stored list. It never does after a restore or a change of start mode. */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;
@@ -318,7 +315,7 @@ export function opensAsWitness(options: NodeOptions): boolean {
   return existsSync(recordPath(dataDir)) ? isWitness(asStarted(readRecord(dataDir), options)) : witness;
 }
 
-/** Derives the cluster id from the founders and the restored snapshot, so all members compute the same unique id. */
+/** Derives the cluster id from the founding members and the restored snapshot, so every member gets the same id. */
 export function clusterIdOf({ members, restored }: Pick<NodeRecord, "members" | "restored">): string {
   const lines = members
     .map(({ name, serverId, witness }) => `${name}=${serverId ?? ""}${witness ? "/witness" : ""}`)

@@ -9,7 +9,7 @@ import { listedPoints, mountedPoints, readMountTables, resolveLinks } from "./mo
 import type { MountTables } from "./mounts.js";
 
 // A directory whose disk is not mounted looks unused, and --init would start a new cluster in it (R25). To detect this,
-// the node puts a marker file next to each mount point, where it is visible without the disk. Its text is unused.
+// the node puts a marker file next to each mount point, outside the disk. Only the marker's existence matters.
 
 const MARKER_TEXT =
   "raftkv stores data on the disk mounted next to this file, and will not create a node there while it is unmounted.\n" +
@@ -64,13 +64,16 @@ export function demandMounted(dataDir: string, tables: MountTables = readMountTa
   }
 }
 
-/** Returns a warning if the data is underneath an unmounted mount point, where it may be an outdated copy. */
+/** Returns a warning if the data was found under a mount point whose disk is not mounted. Such data may be outdated. */
 export function remarksOnMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
   const missing = missingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
   return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
 }
 
-/** `npm start` keeps its cluster in the current directory. That disk is evidently mounted, and needs no marker. */
+/**
+ * Returns the paths above a cluster that `npm start` created in the working directory. They need no markers, because
+ * the command can only be run there while their disks are mounted.
+ */
 function pathsAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);
   const isLocal = basename(cluster) === ".raftkv" && existsSync(join(cluster, "cluster.json"));
@@ -91,7 +94,7 @@ function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
 
 /**
  * Writes a marker next to each mount point above the data. Failure is not fatal, since the user may lack permission.
- * @returns a warning if neither a marker nor fstab would reveal that the nearest disk is missing.
+ * @returns a warning if the nearest mount point has neither a marker nor an entry in fstab.
  */
 export function markMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
   const points = pointsToMark(dataDir, tables);

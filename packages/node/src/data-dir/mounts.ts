@@ -4,7 +4,7 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 /** The most symbolic links that Linux follows in one path. */
 const LINKS_MAX = 40;
 
-/** The text of the system's mount tables. A missing table is empty, as `mountinfo` is outside Linux. */
+/** The text of the system's mount tables. A table that does not exist, such as `mountinfo` on macOS, is "". */
 export interface MountTables {
   /** The current mounts as this process sees them. See proc_pid_mountinfo(5). */
   readonly mountinfo: string;
@@ -32,8 +32,8 @@ function unescaped(field: string): string {
 }
 
 /**
- * Maps each mount point to its file system type. A directory bind-mounted onto itself is left out, because systemd's
- * sandbox does that to every writable directory of a service, whether or not a disk is mounted there.
+ * Maps each mount point to its file system type. A directory that is bind-mounted onto itself is left out. The sandbox
+ * of systemd creates such a mount for every writable directory of a service, even if no disk is mounted there.
  */
 export function mountedPoints({ mountinfo }: MountTables): ReadonlyMap<string, string> {
   const mounts = mountinfo

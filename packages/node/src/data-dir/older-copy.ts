@@ -1,11 +1,10 @@
 import type { NodeRecord } from "./identity.js";
 
-/** The data directory is behind what a peer remembers of this server, so it has lost votes or entries (R27). */
+/** A peer remembers a later state of this server than the data directory holds: votes or entries were lost (R27). */
 export class OlderCopyError extends Error {
   override readonly name = "OlderCopyError";
   readonly code = "OLDER_COPY";
 
-  /** @param evidence describes the local state and what the peer remembers. */
   constructor(dataDir: string, { members, name }: Pick<NodeRecord, "members" | "name">, evidence: string) {
     const { peer = "HOST:PORT", witness = false } = members.find((member) => member.name === name) ?? {};
     super(

@@ -8,7 +8,7 @@ function pathIn(dataDir: string): string {
   return join(dataDir, "floors.json");
 }
 
-/** Reads the other members' watermarks (R27). Losing them is harmless, so a missing or damaged file yields none. */
+/** Reads the other members' watermarks (R27). A missing or damaged file is harmless, and yields an empty list. */
 export function readWatermarks(dataDir: string): readonly LogFloor[] {
   try {
     const { fields, isChecked } = parseCheckedJson(readFileSync(pathIn(dataDir), "utf8"));
@@ -18,7 +18,7 @@ export function readWatermarks(dataDir: string): readonly LogFloor[] {
   }
 }
 
-/** The file is not synced, since safety does not depend on it. A power loss leaves the old file or an ignored one. */
+/** Saves without syncing, since safety does not depend on the file. If a power loss damages it, it is ignored. */
 export async function saveWatermarks(dataDir: string, floors: readonly LogFloor[]): Promise<void> {
   const path = pathIn(dataDir);
   await writeFile(`${path}.tmp`, checkedJson({ floors }), { mode: 0o600 });

@@ -12,14 +12,14 @@ import {
 import { dirname, join } from "node:path";
 import { ConfigurationError } from "../settings/settings.js";
 
-/** Errors that a restart would not fix, except EROFS, which can be temporary. Writing in /proc fails with ENOENT. */
+/** The errors that mean "not writable". ENOENT is among them because that is how writing in /proc fails. */
 const DENIALS = new Set(["EACCES", "EPERM", "EROFS", "ENOTDIR", "ENOENT", "ELOOP", "ENAMETOOLONG"]);
 const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
 
 /**
- * Checks that a node can store data in `dataDir`. This must come before a recursive mkdir, which loops forever in
- * places such as /proc. Permission bits do not cover root or read-only and pseudo file systems, so the check creates
- * and removes a directory.
+ * Checks that a node can store data in `dataDir`. Call this before a recursive mkdir, which loops forever in places
+ * such as /proc. The check creates and removes a directory, because permission bits give the wrong answer for the root
+ * user and on read-only or pseudo file systems.
  * @returns `dataDir` or its nearest existing ancestor.
  * @throws {ConfigurationError} if this user cannot write there. Errors from a full or failing disk are rethrown.
  */
@@ -47,7 +47,6 @@ export function demandWritable(dataDir: string, setting = "--data-dir"): string 
   return at;
 }
 
-/** Runs `act`, and returns the error code if it was denied or null if it succeeded. */
 function denialOf(act: () => void): string | null {
   try {
     act();

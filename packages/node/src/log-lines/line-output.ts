@@ -21,7 +21,7 @@ export class LineOutput {
   /** Formats the line that replaces `count` dropped lines. */
   gapLine: (count: number) => string = (count) => `${count} lines were dropped\n`;
   readonly #writeNow: WriteNow;
-  /** The remainder of a partly written line. It is never dropped, because two lines would then run together. */
+  /** The rest of a partly written line. Dropping it would make two lines run together, so it is never dropped. */
   #remainder: Buffer | null = null;
   readonly #waiting: Buffer[] = [];
   #waitingBytes = 0;
@@ -66,7 +66,7 @@ export class LineOutput {
     return flushed;
   }
 
-  /** Writes each line separately, so that lines of processes that share a pipe do not interleave (PIPE_BUF). */
+  /** Writes one line per call, so that processes sharing a pipe do not split each other's lines (PIPE_BUF). */
   #writeAll(): Flushed {
     try {
       for (;;) {

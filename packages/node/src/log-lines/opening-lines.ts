@@ -4,9 +4,8 @@ import type { Logger } from "./logger.js";
 const LINE_EVERY_MS = 2_000;
 
 /**
- * Logs progress every two seconds while a node opens a long log or a large store, because the node cannot answer status
- * requests until its log is read. `raftkv cluster start` recognizes these lines by their `opening` field, and keeps
- * waiting as long as their text changes.
+ * Logs progress every two seconds while a node opens a long log or a large store and cannot answer status requests.
+ * `raftkv cluster start` recognizes these lines by their `opening` field, and waits as long as their text changes.
  */
 export class OpeningLines {
   readonly #logger: Logger;

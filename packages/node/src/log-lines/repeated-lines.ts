@@ -38,7 +38,7 @@ export class RepeatedLines {
     } else found.counted += 1;
   }
 
-  /** Logs the counts of the warnings that are still suppressed. */
+  /** Logs the counts of suppressed warnings that have not been reported yet. */
   close(): void {
     for (const kind of this.#kinds.keys()) this.#end(kind);
   }

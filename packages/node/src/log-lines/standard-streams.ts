@@ -15,7 +15,7 @@ interface WithHandle {
   readonly _handle?: { readonly setBlocking?: (blocks: boolean) => number } | null;
 }
 
-/** One output per file descriptor. All nodes in a process share them, so that partly written lines do not mix. */
+/** One output per file descriptor, shared by all nodes in the process so that partly written lines do not mix. */
 const outputs = new Map<1 | 2, LineOutput>();
 let limits: LogLimits = {
   logUnreadBytes: KNOBS.logUnreadBytes.default,
@@ -41,7 +41,7 @@ export function droppedLines(): number {
 export function neverWaitForStandardError(): void {
   // If both streams have the same reader (`2>&1`, systemd), the final error must follow the queued log lines.
   const output = outputOf(isSameFile(1, 2) ? 1 : 2);
-  // `_writev` needs no override: a stream calls it only while a write is pending, and these complete at once.
+  // `_writev` needs no override. A stream calls it only while a write is pending, and no write here ever is.
   process.stderr._write = (chunk: string | Uint8Array, _encoding, done): void => {
     output.write(chunk);
     done();
@@ -58,9 +58,9 @@ function outputOf(fd: 1 | 2): LineOutput {
 }
 
 /**
- * Returns a non-blocking writer. All processes that share a pipe or socket also share its O_NONBLOCK flag, and Node.js
- * resets the flag when one of them exits or spawns a child. The flag is therefore set before every write, through an
- * internal handle because Node.js has no public API for it.
+ * Returns a non-blocking writer. Processes that share a pipe or socket also share its O_NONBLOCK flag, and Node.js
+ * clears the flag when one of those processes exits or spawns a child. The writer therefore sets the flag before every
+ * write. It uses an internal handle, because Node.js has no public API for the flag.
  */
 function writerTo(fd: 1 | 2): WriteNow {
   const stream = fd === 1 ? process.stdout : process.stderr;
@@ -88,7 +88,7 @@ function flushAtExit(): void {
 }
 
 function isSameFile(one: number, other: number): boolean {
-  // `bigint` also avoids a Node.js bug: after a plain stat of a pipe, `realpathSync` stops early and imports fail.
+  // `bigint` avoids a Node.js bug: after a non-bigint stat of a pipe, `realpathSync` stops early and imports fail.
   const [first, second] = [fstatSync(one, { bigint: true }), fstatSync(other, { bigint: true })];
   // Some systems report inode 0 for every pipe.
   return first.ino !== 0n && first.ino === second.ino && first.dev === second.dev;

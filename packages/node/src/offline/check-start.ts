@@ -45,10 +45,10 @@ export interface StartReport {
 }
 
 /**
- * Checks that a node could start, without changing anything. It validates the settings, the contents and permissions of
- * the data directory, and that the listen addresses belong to this machine.
+ * Checks that a node could start, without changing anything. It validates the settings and the data directory's
+ * contents and permissions. It also checks that the listen addresses belong to this machine.
  * @throws the errors that `parseNodeOptions` and `startNode` would throw.
- * @throws {ReplicaDiffersError} if the replica is quarantined, so that the node would start but never serve.
+ * @throws {ReplicaDiffersError} if the replica is quarantined. Such a node would start but never serve.
  */
 export async function checkStart(
   raw: RawNodeOptions,

@@ -18,11 +18,11 @@ export interface Survivor {
   readonly name: string;
   readonly dataDir: string;
   readonly clusterId: string;
-  /** The names of the members that it last knew. */
+  /** The names of the members that the survivor last knew. */
   readonly members: readonly string[];
   /** Whether the cluster had removed this member and continued without it. */
   readonly removed: boolean;
-  /** The index of the last entry in its log. */
+  /** The index of the last entry in the survivor's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** The index up to which this directory proves that entries were committed. */
@@ -37,11 +37,11 @@ export interface ForcedCluster extends Survivor {
 
 /**
  * Turns one survivor of a cluster that has permanently lost its majority into a new single-member cluster. Every entry
- * in the survivor's log becomes committed, even if it never was, and later writes that only other members stored are
- * lost. The server gets a new id, so its old votes do not bind it and old members cannot connect (R21, R25).
- * @param decide is shown the survivor's state before anything is changed. It returns false to cancel.
+ * in the survivor's log becomes committed, even if the old cluster never committed it. Writes that only other members
+ * stored are lost. The server gets a new id, which voids its old votes and locks out the old members (R21, R25).
+ * @param decide receives the survivor's state before anything is changed, and returns false to cancel.
  * @returns null if `decide` cancelled.
- * @throws {DataDirectoryError} NO_DATA if there is no data member, FOREIGN_DATA if another user owns it, or DAMAGED.
+ * @throws {DataDirectoryError} NO_DATA (no data member), FOREIGN_DATA (another user owns the directory) or DAMAGED.
  * @throws {WalLockedError} if the node is running. Errors from a damaged log or store are passed on.
  */
 export async function forceNewCluster(
@@ -52,7 +52,7 @@ export async function forceNewCluster(
   const log = await LogWriter.open({ dir: join(dataDir, "wal"), enableMemtable: false });
   try {
     const record = openRecordOf(dataDir);
-    // The log returns the shapes only once.
+    // `log.shapes` can be called only once, so the result is passed around.
     const shapes = log.shapes(FIRST_GROUP);
     const survivor = await inspect(dataDir, record, log, shapes);
     if (!decide(survivor)) return null;
@@ -63,9 +63,9 @@ export async function forceNewCluster(
   }
 }
 
-/** Checks that this user owns the log. Opening it creates a segment, which the node's user must be able to read. */
+/** Checks that this user owns the log. Another user would create a segment that the node could not read later. */
 export function demandOwner(dataDir: string): void {
-  // The log directory is checked, because the data directory may be a volume owned by another user.
+  // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
   const log = statOf(join(dataDir, "wal"));
   if (log === null)
     throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node that has taken part in a cluster`);
@@ -78,7 +78,7 @@ export function demandOwner(dataDir: string): void {
   );
 }
 
-/** Returns null if the path does not exist. A permission error throws, so that a survivor is not mistaken for lost. */
+/** Returns null if the path does not exist. Lack of permission throws, so that it is not mistaken for missing data. */
 function statOf(path: string): Stats | null {
   try {
     return statSync(path, { throwIfNoEntry: false }) ?? null;

@@ -23,7 +23,7 @@ import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
-/** Half of the safe integer range, which leaves the new cluster more revisions than it can ever use. */
+/** This is half of the safe integer range. The other half is more revisions than the new cluster can ever use. */
 const REVISION_MAX = 2 ** 52;
 
 export interface RestoreOptions {
@@ -70,14 +70,12 @@ export interface Restored {
   readonly stateHash: string | null;
 }
 
-/** A data directory to clean up if the restore fails. */
 interface CreatedDirectory {
   readonly dataDir: string;
   /** The outermost directory that the restore created, or null if all existed. */
   readonly outermost: string | null;
 }
 
-/** A data directory that is being restored. */
 interface Target {
   readonly name: string;
   readonly dataDir: string;
@@ -121,13 +119,13 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     return restored;
   } catch (error) {
     for (const { writer } of pending) await writer?.abort();
-    // The order is reversed, because the first target may have created the common parent directory.
+    // Clean up in reverse order, because the first target may have created the common parent directory.
     for (const directory of created.toReversed()) await removeCreated(directory);
     throw error;
   }
 }
 
-/** The directory was empty or missing before, so any node files in it were created by this restore. */
+/** Removes a failed restore's files. The directory was empty or missing before, so no other node's files are lost. */
 async function removeCreated({ dataDir, outermost }: CreatedDirectory): Promise<void> {
   for (const name of ["node.json.tmp", "node.json", "groups"])
     await rm(join(dataDir, name), { recursive: true, force: true });
@@ -196,7 +194,6 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
-/** Verifies each chunk of the file and writes it to every store. */
 async function readInto(options: RestoreOptions, pending: readonly Target[]): Promise<SnapshotFileParser> {
   const total = statSync(options.file).size;
   let chunks: Buffer[] = [];
@@ -215,8 +212,8 @@ async function readInto(options: RestoreOptions, pending: readonly Target[]): Pr
 }
 
 /**
- * Returns the new cluster's initial checkpoint. Leases and their keys are kept, and the first entry renews them in full
- * (F5). Sessions are dropped, because their clients may have received replies that the snapshot does not contain.
+ * Returns the new cluster's initial checkpoint. Leases and their keys are kept, and the first log entry resets each
+ * lease to its full TTL (F5). Sessions are dropped, because their clients may have seen writes that the snapshot lacks.
  */
 async function changedHead(
   head: Checkpoint,

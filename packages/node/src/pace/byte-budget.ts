@@ -3,7 +3,6 @@ export interface Permitted {
   readonly bytes: number;
   /** The deadline in monotonic milliseconds, after which `expire` removes the operation from the queue. */
   readonly expiresAtMs: number;
-  /** Whether the operation holds a permit for its bytes. */
   permitted: boolean;
 }
 
@@ -19,15 +18,15 @@ export interface ByteBudgetOptions<T> {
 /** The memory charged for a queued operation in addition to its own bytes. */
 const WAITING_OVERHEAD_BYTES = 256;
 
-/** Each 1,024 waiters add 1 ms between full scans of the queue, so scanning takes only a few percent of the time. */
+/** The time between full scans of the queue is 1 ms per this many waiters, which keeps the cost to a few percent. */
 const SCANNED_PER_MS = 1024;
 
 /** The queue array is compacted when it has more than this many unused slots at the front. */
 const HEAD_MAX = 1024;
 
 /**
- * Limits the bytes in flight across the node, in FIFO order (C2). A permit is held from `take` until `give`. Granting a
- * permit allocates nothing, and waiters are kept in a plain array without a promise or closure each.
+ * Limits the bytes in flight across the node, and grants permits in FIFO order (C2). A permit is held from `take` until
+ * `give`. For speed, a grant allocates nothing, and a waiter needs no promise or closure.
  */
 export class ByteBudget<T extends Permitted> {
   readonly limitBytes: number;
@@ -65,7 +64,7 @@ export class ByteBudget<T extends Permitted> {
    * - `full`: the queue is full, and nothing has changed.
    */
   take(holder: T): "granted" | "waiting" | "full" {
-    // An operation that would fit still queues behind earlier ones. Otherwise a large one could starve.
+    // Even an operation that fits must queue behind earlier ones, or a large operation could starve.
     if (this.waiting === 0 && this.#fits(holder)) {
       this.#grant(holder);
       return "granted";
@@ -78,7 +77,7 @@ export class ByteBudget<T extends Permitted> {
     return "waiting";
   }
 
-  /** Returns the holder's permit, if it has one. It is safe to call more than once. */
+  /** Releases the holder's permit, if it has one. Calling this twice is safe. */
   give(holder: T): void {
     if (!holder.permitted) return;
     holder.permitted = false;
@@ -87,8 +86,8 @@ export class ByteBudget<T extends Permitted> {
   }
 
   /**
-   * Removes and returns expired waiters in order of arrival. The front of the queue is checked on every call, because
-   * it is granted next. The rest is scanned less often as the queue grows (C5).
+   * Removes and returns expired waiters in order of arrival. Every call checks the front of the queue, because those
+   * waiters are next in line. The rest of the queue is scanned less often as it grows (C5).
    */
   expire(nowMs: number): T[] {
     if (nowMs < this.#nextExpiryMs) return [];
@@ -131,7 +130,7 @@ export class ByteBudget<T extends Permitted> {
     holder.permitted = true;
   }
 
-  /** `onGranted` may call `give` synchronously. In that case the loop that is already running continues. */
+  /** `onGranted` may call `give`, which re-enters this method. The outer call's loop then does the work. */
   #grantWaiting(): void {
     if (this.#granting) return;
     this.#granting = true;

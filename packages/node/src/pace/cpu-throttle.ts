@@ -1,9 +1,9 @@
 import { performance } from "@raftkv/protocol/timers";
 import { processorWaitMs } from "./processor-wait.js";
 
-/** The interval at which the share is adjusted. */
+/** The interval at which the CPU share is adjusted. */
 const WINDOW_MS = 100;
-/** The CPUs are contended if the event loop spent more than this fraction of the time waiting for one. */
+/** The CPUs are contended if the event loop spent more than this fraction of the time waiting for a CPU. */
 const WAITED_MAX = 0.05;
 /** A share is a fraction of one CPU. At `SHARE_MAX` the work is never paused. */
 const SHARE_MIN = 0.2;
@@ -33,10 +33,9 @@ export const PROCESS_CLOCK: ProcessorClock = {
 };
 
 /**
- * Throttles background work, such as a member catching up, so that it does not take CPU time from processes on the same
- * machine that serve clients. When there are idle CPUs, the work runs at full speed.
- *
- * The process's CPU share follows additive increase and multiplicative decrease, as in TCP (Chiu and Jain, 1989).
+ * Throttles background work, such as a member catching up, to leave CPU time for other processes on the machine that
+ * serve clients. When there are idle CPUs, the work runs at full speed. The process's CPU share follows additive
+ * increase and multiplicative decrease, as in TCP (Chiu and Jain, 1989).
  */
 export class CpuThrottle {
   readonly #clock: ProcessorClock;

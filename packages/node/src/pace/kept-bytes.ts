@@ -1,4 +1,4 @@
-/** Requests and watches up to this size are not counted, since the limits on their number already bound them. */
+/** Requests and watches up to this size are not counted. The limits on their number already bound their memory. */
 const USUAL_BYTES = 1024;
 /** Every client may use this many bytes, regardless of what other clients use. */
 const CLIENT_BYTES_MIN = 256 * 1024;

@@ -2,7 +2,7 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 const PAUSE_MS = 1;
 const PAUSE_MAX_MS = 250;
-/** Work of unknown duration gets a third of the time, which limits it to about 170 MB/s. */
+/** Work of unknown duration pauses for this multiple of its last turn, which limits it to about 170 MB/s. */
 const UNKNOWN_FACTOR = 2;
 const UNKNOWN_MAX_MS = 50;
 

@@ -1,14 +1,13 @@
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 
-/** Returns the first multiple of `everyMs` after `nowMs`. */
 export function nextMultiple(nowMs: number, everyMs: number): number {
   return (Math.floor(nowMs / everyMs) + 1) * everyMs;
 }
 
 /**
- * Runs a task at the multiples of its period on the monotonic clock. The periodic tasks of a node then share their wake-ups,
- * which on an idle node cost more than the tasks do.
+ * Runs a task whenever the monotonic clock reaches a multiple of the period. This alignment lets a node's periodic
+ * tasks share wake-ups. On an idle node, the wake-ups cost more than the tasks themselves.
  */
 export class Periodic {
   readonly #run: () => void;
@@ -28,7 +27,7 @@ export class Periodic {
 
   #arm(): Timer {
     const nowMs = performance.now();
-    // A timer may fire a little early, and must not be armed for the same moment again.
+    // A timer may fire a little early. `Math.max` keeps it from being set for the same due time again.
     this.#dueMs = nextMultiple(Math.max(nowMs, this.#dueMs), this.#everyMs);
     return setTimeout(this.#fire, Math.ceil(this.#dueMs - nowMs));
   }

@@ -1,16 +1,16 @@
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 
-/** Under load, a turn of the event loop comes at most this late. */
+/** A timer that fires up to this late is normal under load. A longer delay counts as a stall. */
 const LATE_MS = 20;
 /** A timer may fire this early, because Node.js rounds its clock down. */
 const EARLY_MS = 1;
 
 /**
- * Counts the ticks that have fallen due, so that late timers do not stretch the election timeout.
+ * Counts the ticks that are due, so that late timers do not stretch the election timeout.
  *
- * Ticks that a longer stall swallowed are not made up, because the leader's heartbeat or a majority's answers may be waiting
- * unread in a socket. For the same reason one turn never counts more than a third of an election timeout (R7).
+ * Ticks missed during a stall are dropped. Running them could cause a false timeout, because heartbeats or responses
+ * may be waiting unread in a socket. For the same reason, one call counts at most a third of an election timeout (R7).
  */
 export class TickClock {
   readonly ticksMax: number;
@@ -23,7 +23,7 @@ export class TickClock {
     this.#dueMs = nowMs + tickMs;
   }
 
-  /** Returns the time at which this many more ticks will be due. */
+  /** Returns the time at which `ticks` more ticks will be due. */
   dueMs(ticks: number): number {
     return this.#dueMs + (ticks - 1) * this.#tickMs;
   }
@@ -40,13 +40,13 @@ export class TickClock {
 export interface TickerOptions {
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
-  /** A message from a peer runs the ticks if at least this many are due. */
+  /** A message from a peer ends the sleep if at least this many ticks are due. */
   readonly heardTicks: number;
-  /** Runs the ticks that are due, and returns how many may pass before the next call. */
+  /** Runs the ticks that are due, and returns how many ticks may pass before the next call. */
   readonly onTicks: (nowMs: number, ticks: number) => number;
 }
 
-/** Drives a node's ticks. While nothing waits for one, the node sleeps through several and then runs them together. */
+/** Drives a node's ticks. An idle node sleeps through several ticks and then runs them together. */
 export class Ticker {
   readonly #options: TickerOptions;
   readonly #clock: TickClock;
@@ -61,14 +61,14 @@ export class Ticker {
   }
 
   /**
-   * Call this before a peer's message is stepped. The ticks that passed before the message then do not count as silence after
-   * it, and a follower ticks when the heartbeat has woken it anyway.
+   * Call this before passing a peer's message to the core. It runs the ticks that are already due, which would
+   * otherwise count as silence after the message. It also saves a follower a separate wake-up for those ticks.
    */
   heard(): void {
     if (this.#planned > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks)) this.#run();
   }
 
-  /** Ends the sleep, because an event has set a deadline. The ticks before the event are dropped, or they would shorten it. */
+  /** Ends the sleep when an event has set a deadline. Ticks already due are dropped, to keep the deadline intact. */
   wake(): void {
     if (this.#planned === 1) return;
     this.#clock.take(performance.now());

@@ -33,7 +33,7 @@ const REFUSED_MS = 1_000;
 const MISDIRECTED = 421;
 /** A small limit is enough, because every plain HTTP request to this address is rejected immediately. */
 const HTTP_REQUESTS_MAX = 16;
-/** The interval for checking certificates, and connections that do not read their responses. */
+/** The interval for checking the certificate files, and for finding connections that do not read their responses. */
 const CHECK_MS = 250;
 
 /** Limits on the resources that connections to the peer address may use (C7). */
@@ -64,7 +64,6 @@ export interface AcceptorOptions {
   readonly meet: (peer: PeerIdentity) => PeerRefusal | null;
   /** Called when a peer connects that expected a different member at this address. */
   readonly onMisdirected: (peer: PeerIdentity) => void;
-  /** Called when a peer's hello has been accepted. */
   readonly onGreeted: (peer: PeerHello) => void;
   /** Handles a frame from an accepted peer. If it throws, the connection is closed (C6). */
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
@@ -73,7 +72,7 @@ export interface AcceptorOptions {
   readonly onLost: (peer: PeerHello) => void;
 }
 
-/** Listens on the peer address and accepts the connections over which other members send to this node. */
+/** Listens on the peer address and accepts the connections that other members dial. */
 export class PeerAcceptor {
   readonly #options: AcceptorOptions;
   readonly #http: Server;
@@ -153,7 +152,7 @@ export class PeerAcceptor {
     });
   }
 
-  /** Closes the connections of the peers that match `isCut`. They learn the reason when they reconnect. */
+  /** Closes the connections of the peers that match `isCut`. The peers learn the reason when they reconnect. */
   cut(isCut: (peer: PeerHello) => boolean): void {
     for (const [socket, peer] of this.#peers) if (isCut(peer)) socket.terminate();
   }
@@ -171,10 +170,9 @@ export class PeerAcceptor {
     }
   }
 
-  /** @param said the peer's name from the upgrade request, or null if its version does not send one. */
+  /** @param said the peer's name from the upgrade request, or null if the peer's version does not send its name. */
   #connected(socket: WebSocket, stream: Socket, said: string | null): void {
     let peer: PeerHello | null = null;
-    // Once the connection has been rejected or closed, further data is ignored.
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
     const name = (): string => peer?.name ?? said ?? `an unidentified peer at ${remoteOf(stream)}`;
@@ -242,7 +240,7 @@ export class PeerAcceptor {
       setTimeout(() => socket.terminate(), REFUSED_MS).unref();
       return null;
     }
-    // The welcome confirms that the peer's identity is on disk, so it is sent after `meet` (R25).
+    // Send the welcome only after `meet` has stored the peer's identity, because the welcome confirms that (R25).
     socket.send(encodePeerWelcome(this.#options.identity(), Math.min(hello.versionMax, PEER_VERSION_MAX)));
     return hello;
   }
@@ -290,7 +288,7 @@ function replyChannel(socket: WebSocket, stream: Socket): ReplyChannel {
       return socket.readyState !== WebSocket.OPEN;
     },
     send(frame) {
-      // The header and the frame go out in one write, where `ws` would use two.
+      // Write the header and the frame together. `ws` would use two writes.
       if (!this.closed) stream.write(withHead(frame, false));
     },
   };

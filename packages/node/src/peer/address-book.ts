@@ -3,19 +3,19 @@ import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember } from "../settings/options.js";
 
 /**
- * Keeps alternative addresses for members. Updating an address in the configuration needs a leader, and there is none
- * if most members have restarted at new addresses. Members are therefore also dialled at the addresses in
- * `--initial-cluster`, at those they advertise, and at those that other members report.
+ * Keeps alternative addresses for members. Updating an address in the configuration needs a leader, but no leader can
+ * be elected if most members have restarted at new addresses. A member is therefore also dialled at its address in
+ * `--initial-cluster`, at the address that it advertises, and at addresses that other members report for it.
  *
- * These addresses are only hints, and the server id in the handshake identifies the member (R25). They are not stored,
- * because the node learns them again after a restart.
+ * These addresses are only hints: the server id in the handshake identifies the member (R25). The hints are kept only
+ * in memory, because the node learns them again after a restart.
  */
 export class AddressBook {
   /** The addresses in the current `--initial-cluster`, by name. */
   readonly #listed: ReadonlyMap<string, string>;
   /** The addresses that members advertise, by server id. */
   readonly #advertised = new Map<string, string>();
-  /** The address at which this node last reached each member, and the one it advertised then, by server id. */
+  /** By server id: the address at which this node last reached the member, and the address it advertised then. */
   readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
   /** The member list that each member reported, by the reporter's server id. */
   readonly #reported = new Map<string, readonly PeerMember[]>();
@@ -32,7 +32,7 @@ export class AddressBook {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#advertised.set(peer.serverId, peer.advertisePeer);
     else this.#advertised.delete(peer.serverId);
-    // Members that moved can dial a node that did not. Two members that both moved need a third to find each other.
+    // Reports are needed only if this node has moved too. Otherwise a member that moved can simply dial this node.
     if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
   }
 
@@ -42,9 +42,9 @@ export class AddressBook {
   }
 
   /**
-   * Returns the member list to send to peers. Each member has its advertised address, unless it answers at its
-   * configured one. The advertised address may be unreachable, for example behind port forwarding, and older versions
-   * dial only the address in this list.
+   * Returns the member list to send to peers. Older versions dial only the address in this list, so a member that has
+   * moved is listed at its advertised address. A member that still answers at its configured address keeps that
+   * address, because the advertised one may be unreachable, for example behind port forwarding.
    */
   asHeard(members: readonly PeerMember[]): readonly PeerMember[] {
     return members.map((member) => {
@@ -55,7 +55,7 @@ export class AddressBook {
     });
   }
 
-  /** Returns a member's alternative addresses. One without a known id has none, since any node could claim its name. */
+  /** Returns a member's alternative addresses, but only if its id is known, as any node could claim its name. */
   elsewhere({ name, peer, serverId }: PeerMember): string[] {
     if (serverId === null) return [];
     const reported = [...this.#reported.values()].flat().filter((member) => member.serverId === serverId);
@@ -71,8 +71,9 @@ export class AddressBook {
 }
 
 /**
- * Whether a node may have changed its address. Before the first membership change, each node uses the addresses it was
- * started with, which may be private routes such as tunnels. They are bypassed only if the member has moved.
+ * Whether a node may have changed its address. Until the first membership change, nodes dial the addresses that they
+ * were started with, which may be private routes such as tunnels. Such a route is bypassed only if its member has
+ * moved.
  */
 function mayHaveMoved({ advertisePeer, members, membersIndex, serverId }: PeerIdentity): boolean {
   return (

@@ -2,7 +2,7 @@ import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 
-/** Checks a peer's identity against what this node knows (R25). Returns the reason to reject it, or null. */
+/** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */
 export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
   const known = formation.members.find((member) => member.name === peer.name);
@@ -114,7 +114,7 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
         "its data directory was replaced, so it has lost its votes and its log",
     };
   }
-  // A newly added member must be of the kind it was added as. For founding members, the cluster id covers this.
+  // An added member must run as a witness exactly if it was added as one. For founders, the cluster id checks this.
   const itself = peer.members.find((member) => member.name === peer.name);
   if (own.clusterId !== null && known?.serverId === null && itself !== undefined) {
     if (itself.witness === known.witness) return null;

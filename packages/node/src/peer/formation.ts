@@ -49,11 +49,11 @@ export class Formation {
   /** The names of the members that have confirmed storing this node's id. */
   readonly #confirmedBy = new Set<string>();
 
-  /** The server that answered at each member's address, by name. It may answer before this node has opened its log. */
+  /** The server that answered at each member's address, by name. Answers can arrive before this node's log is open. */
   readonly #answered = new Map<string, Answered>();
   /** The newest log format that each server supported in its last handshake, by server id. */
   readonly #logFormats = new Map<string, number>();
-  /** The cluster's log format, as far as this node has applied. Peers that do not support it are rejected. */
+  /** The cluster's log format according to the applied entries. Peers that do not support the format are rejected. */
   #logFormat = LOG_FORMAT_BASE;
 
   constructor(options: NodeOptions, record: NodeRecord, context: FormationContext) {
@@ -71,7 +71,7 @@ export class Formation {
     return this.#record.clusterId !== null;
   }
 
-  /** The members of the current configuration, plus those of the previous one until the current one is committed. */
+  /** The members of the current configuration. While it is uncommitted, the previous members are included too. */
   get members(): readonly MemberRecord[] {
     const { members: newer } = this.#uncommitted;
     if (newer.length === 0) return this.#record.members;
@@ -133,12 +133,10 @@ export class Formation {
       : this.#addressBook.said(id);
   }
 
-  /** Returns the alternative addresses at which a member is dialled. */
   elsewhere(member: MemberRecord): string[] {
     return this.#addressBook.elsewhere(member);
   }
 
-  /** Returns the members as entries for a configuration's directory. */
   entries(): MemberEntry[] {
     return this.#record.members.map(({ client, name, peer, serverId: id, witness }) => ({
       name,
@@ -177,8 +175,8 @@ export class Formation {
   }
 
   /**
-   * Handles a configuration that has taken effect or been committed (R21). A node that catches up replays all past
-   * configurations, so one that is older than the member list learned from peers is ignored.
+   * Handles a configuration that has taken effect or been committed (R21). A node that catches up replays old
+   * configurations. Any that is older than the member list learned from peers is ignored.
    */
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
     const directory = configuration.directory ?? null;
@@ -210,7 +208,7 @@ export class Formation {
     if (!this.#record.removed) this.#save({ ...this.#record, removed: true });
   }
 
-  /** Marks the directory as an outdated copy. The members that can prove it may be down at the next start (R27). */
+  /** Durably marks the directory as an outdated copy, since the peer that proved it may be down next time (R27). */
   foundOlder(evidence: string): void {
     if (this.#record.olderCopy === undefined) this.#save({ ...this.#record, olderCopy: evidence });
   }
@@ -243,7 +241,7 @@ export class Formation {
     return null;
   }
 
-  /** Learns addresses from a peer that expected another member here. Members that swapped addresses need this. */
+  /** Learns addresses from a peer that dialled this node by mistake, as happens when two members swap addresses. */
   overhear(peer: PeerIdentity): void {
     if (checkPeer(this, peer) === null) this.#locate(peer, null);
   }
@@ -258,7 +256,7 @@ export class Formation {
     if (all() !== before) this.#context.onMembers();
   }
 
-  /** Whether the peer has a newer member list without this server, which means that it missed its own removal (R25). */
+  /** Whether the peer has a newer member list without this server. If so, this server missed its own removal (R25). */
   #isReplaced({ clusterId, members, membersIndex }: PeerIdentity): boolean {
     const { record } = this;
     const isLater = clusterId === record.clusterId && membersIndex > record.membersIndex;
@@ -271,7 +269,7 @@ export class Formation {
     const { members } = peer;
     if (peer.clusterId === null || !members.some((known) => known.name === name && known.serverId === own))
       return;
-    // A founding member also joins if the cluster changed while it was away, since other founders may be gone.
+    // A founder joins like a new node if the membership changed before it had formed. Other founders may be gone.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
     if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
     const adopted = members.map((member) => this.#withKnownClient(member));
@@ -295,7 +293,7 @@ export class Formation {
     return this.#withKnownClient({ name, serverId: id, peer, client, witness });
   }
 
-  /** Prefers the client address that the member itself advertised to the one in the member list. */
+  /** Replaces the listed client address with the address that the member itself advertised, if that is known. */
   #withKnownClient(member: MemberRecord): MemberRecord {
     const known = member.serverId === null ? null : this.member(member.serverId);
     return known?.client === null || known === null ? member : { ...member, client: known.client };

@@ -4,7 +4,7 @@ import type { ReplyChannel } from "./acceptor.js";
 import { LaneConnection } from "./lane.js";
 import type { Dialling } from "./member-lane.js";
 
-/** A node's handlers for both directions of the `forward` lane. If one throws, the connection is closed (C6). */
+/** A node's handlers for both directions of the `forward` lane. If a handler throws, the connection is closed (C6). */
 export interface ForwardEnds {
   /** Handles requests that a member forwards to this node as the leader. */
   onCalls(bytes: Buffer, back: ReplyChannel): void;
@@ -15,8 +15,8 @@ export interface ForwardEnds {
 }
 
 /**
- * The lane over which this node forwards requests to the leader. It is dialled on first use, at the address of the
- * control lane, and closes with that lane. It is therefore never dialled to a member that is down or too old for it.
+ * The lane over which this node forwards requests to the leader. It is dialled on first use, and only while the control
+ * lane is up. This way it is never dialled to a member that is down or too old to support forwarding.
  */
 export class ForwardLane {
   readonly #dialling: Dialling;
@@ -53,7 +53,6 @@ export class ForwardLane {
     return false;
   }
 
-  /** Returns false if the frame was not sent. */
   send(frame: PackedFrame): boolean {
     return this.#connection?.send(frame) ?? false;
   }

@@ -23,7 +23,7 @@ const PING_MS = 1_000;
 const PINGS_UNANSWERED_MAX = 3;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
-/** Frames are dropped above this limit, and Raft resends them. Raft's own window is much smaller. */
+/** Frames are dropped while more than this many bytes are buffered. Raft's own window is much smaller. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 
 export interface LaneOptions {
@@ -37,9 +37,8 @@ export interface LaneOptions {
   readonly certificates: LiveCertificates | null;
   readonly logger: Logger;
   readonly identity: () => PeerIdentity;
-  /** Checks the peer's welcome. Returns the reason to reject it, or null. */
+  /** Checks the peer's welcome. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;
-  /** Called when the peer rejects this node. */
   readonly onRefused: (code: string) => void;
   readonly onUp: (peer: PeerAcceptance) => void;
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
@@ -49,7 +48,7 @@ export interface LaneOptions {
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
-/** A zero mask lets both ends skip WebSocket masking, which only protects proxies from browsers. */
+/** A mask of zeros lets both ends skip WebSocket masking. Masking only serves to protect proxies from browsers. */
 function zeroMask(mask: Buffer): void {
   mask.fill(0);
 }
@@ -108,7 +107,7 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
-      // Only a pong resets the backoff. Otherwise a peer that keeps closing would be redialled 50 times a second.
+      // Reset the backoff here, not on connecting, or a peer that keeps closing would be dialled 50 times a second.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));
@@ -142,7 +141,7 @@ export class LaneConnection {
     if (!this.#up || this.#socket === null || this.#stream === null) return false;
     if (this.#socket.readyState !== WebSocket.OPEN || this.#socket.bufferedAmount > BUFFERED_BYTES_MAX)
       return false;
-    // The header and the frame go out in one write, where `ws` would use two.
+    // Write the header and the frame together. `ws` would use two writes.
     this.#stream.write(withHead(frame, true));
     return true;
   }
@@ -158,8 +157,8 @@ export class LaneConnection {
   }
 
   /**
-   * Dials now instead of waiting up to 1.5 s for the next attempt. It is called when the peer has just dialled this
-   * node and so is known to be up. It does nothing after a rejection, which would only be repeated.
+   * Dials now instead of waiting up to 1.5 s for the next attempt. Call this when the peer has just dialled this node,
+   * which proves that the peer is up. It does nothing after a rejection, because dialling again would not help.
    */
   hurry(): void {
     if (this.#retryTimer === null || this.#wasRefused) return;
@@ -192,7 +191,7 @@ export class LaneConnection {
         this.#refused(socket, refusal);
         return;
       }
-      // The peer's member list may have caused this connection to be closed.
+      // `meet` may have adopted the peer's member list, which can close this connection.
       if (this.#closed) return;
       this.#up = true;
       this.#lastWarning = null;
@@ -220,7 +219,7 @@ export class LaneConnection {
     this.#pingsUnanswered = 0;
     const progress = new LinkProgress();
     this.#pingTimer = new Periodic(() => {
-      // Pings queue behind data. A link that is still draining gets extra time for the data in the kernel's buffers.
+      // Pings queue behind data. While data is still moving, allow extra time for the kernel's buffers to drain.
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {

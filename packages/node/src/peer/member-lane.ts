@@ -3,7 +3,7 @@ import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
 export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
-  /** Checks the welcome of the peer at `address`. Returns the reason to reject it, or null. */
+  /** Checks the welcome of the peer at `address`. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity, address: string) => string | null;
   readonly onUp: (peer: PeerAcceptance, address: string) => void;
 }
@@ -12,14 +12,13 @@ export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
 export type Dialling = Omit<MemberLaneOptions, "lane" | "address" | "onUp" | "onDown">;
 
 /**
- * One lane to a member whose address may change. A new address takes effect before it is committed (R21), but it may be
- * mistyped or not in use yet, and the commit may need this member's acknowledgement. The old connection is therefore
- * used until the new one is up. While no connection is up, all known addresses are dialled and the first to answer is
- * used.
+ * One lane to a member whose address may change. A new address takes effect before it is committed (R21), and the
+ * commit may need this member's acknowledgement. Since the new address may be mistyped or not in use yet, the old
+ * connection is used until the new one is up. While no connection is up, all known addresses are dialled and the first
+ * to answer wins.
  */
 export class MemberLane {
   readonly #options: MemberLaneOptions;
-  /** The connections, by address. */
   readonly #connections = new Map<string, LaneConnection>();
   /** The connection that is up, if any. */
   #serving: LaneConnection | null = null;
@@ -56,12 +55,11 @@ export class MemberLane {
     }
   }
 
-  /** Changes the member's configured address. */
   move(address: string): void {
     if (address === this.#address) return;
-    // An address at which the member never answered is dropped.
+    // Fall back on the last address that worked, not on an address at which the member never answered.
     const former = this.#serving?.address ?? this.#former ?? this.#address;
-    // The two are equal if the change was truncated or reverted, or if the member had already moved.
+    // `former` equals `address` if a change was truncated or reverted, or if the member had already moved.
     this.#former = former === address ? null : former;
     this.#address = address;
     this.dial();

@@ -35,7 +35,7 @@ import type { Dialling } from "./member-lane.js";
 /** The shortest interval at which a raised watermark is sent to the other members. */
 const SEND_WATERMARK_MS = 250;
 
-/** Returns the size limit of a peer frame, which is ample for Raft's largest message and for the largest entry. */
+/** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
 function peerFrameBytesMax(options: NodeOptions): number {
   return Math.max(64 * 1024 * 1024, 2 * largestWriteBytes(options));
 }
@@ -46,7 +46,6 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly options: NodeOptions;
   readonly formation: Formation;
   readonly logger: Logger;
-  /** Returns the handlers of the `forward` lane. */
   readonly forwarding: () => ForwardEnds;
   readonly onFrame: (frame: PeerFrame) => void;
   readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
@@ -68,10 +67,9 @@ interface Link {
   readonly forward: ForwardLane;
 }
 
-/** The connections between members. This node dials each lane to every other member, and accepts theirs. */
+/** The connections between members. This node dials each lane to every other member, and each member dials back. */
 export class PeerTransport {
   readonly #options: TransportOptions;
-  /** Presented on both incoming and outgoing connections. */
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
@@ -165,7 +163,7 @@ export class PeerTransport {
     );
   }
 
-  /** Repeats every handshake with the new cluster id, because frames on older connections are ignored (R25). */
+  /** Repeats every handshake with the new cluster id. Peers ignore frames on connections made without the id (R25). */
   formed(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
@@ -188,7 +186,6 @@ export class PeerTransport {
     for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(watermark));
   }
 
-  /** Statistics about incoming connections. */
   get accepted(): AcceptedPeers {
     return this.#acceptor;
   }
@@ -199,7 +196,7 @@ export class PeerTransport {
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
-  /** Returns the newest log format that a server supports, or null if it is unreachable and may return downgraded. */
+  /** Returns the newest log format that a server supports, or null if it is down and so might be downgraded. */
   logFormatOf(server: ServerId): number | null {
     const { formation } = this.#options;
     const isHere = server === formation.record.serverId || this.reaches(server);
@@ -217,7 +214,7 @@ export class PeerTransport {
     return this.#links.get(name)?.forward ?? null;
   }
 
-  /** Closes the Raft lanes, which peers notice at once. The snapshot lane stays open to report the reason. */
+  /** Closes the Raft lanes, so that peers notice at once. The snapshot lane stays open to tell them the reason. */
   leave(): void {
     this.#closed = true;
     for (const { forward, lanes } of this.#links.values()) {
@@ -238,7 +235,7 @@ export class PeerTransport {
     return { ...this.#options.formation.identity(), floors: this.#watermarks.all() };
   }
 
-  /** Fails the node if its data directory is an outdated copy, before it can send this peer a vote (R27). */
+  /** Checks a peer. If the peer proves this data directory outdated, the node fails before it can vote (R27). */
   #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);

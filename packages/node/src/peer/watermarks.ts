@@ -25,12 +25,12 @@ export interface WatermarksOptions {
 }
 
 /**
- * Detects a data directory that was replaced by an older copy (R27). A server's watermark is its last synced term, and
- * the index up to which its log is both synced and committed. No crash, truncation or snapshot can lower either. The
- * last log index would not work, because a later leader may replace an uncommitted suffix with a shorter one.
+ * Detects a data directory that was replaced by an older copy (R27). A server's watermark has two parts: its last
+ * synced term, and the index up to which its log is both synced and committed. No crash, truncation or snapshot can
+ * lower either part. (The last log index can fall, when a later leader replaces an uncommitted suffix.)
  *
- * Members send each other their watermarks and echo them back in every handshake. Each server compares the echo with
- * its own current state, so a delayed message cannot cause a false alarm.
+ * Members send each other their watermarks and echo them back in every handshake. A server whose current state is below
+ * the echo has lost data. A delayed echo is only lower, so it cannot cause a false alarm.
  */
 export class Watermarks {
   readonly #options: WatermarksOptions;
@@ -97,7 +97,7 @@ export class Watermarks {
     void this.save();
   }
 
-  /** Never rejects. A leader also saves its followers' acknowledgements, which are newer than their own reports. */
+  /** Never rejects. A leader first raises its followers' watermarks from their acknowledgements, which are newer. */
   save(): Promise<void> {
     const { dataDir, onNotSaved, serverId: own, status } = this.#options;
     const { commitIndex = 0, progress = [] } = status() ?? {};

@@ -9,7 +9,7 @@ import { ConfigurationError } from "./settings.js";
 
 /** A file, and the setting that named it. */
 export interface NamedFile {
-  /** The flag, variable or config file location. */
+  /** The flag, environment variable or config file line that named the file. */
   readonly setting: string;
   /** An absolute path. */
   readonly path: string;
@@ -25,7 +25,6 @@ export interface CertificateFiles {
   readonly ca: NamedFile | null;
 }
 
-/** The loaded contents of `CertificateFiles`. */
 export interface Certificates {
   readonly certificate: X509Certificate;
   /** The TLS options, shared by the servers and by `context`. */
@@ -54,9 +53,9 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
     key: keyPem,
     ...(ca === null ? {} : { ca: certificatesIn(ca) }),
     minVersion: "TLSv1.2",
-    // Session tickets are disabled so that every connection is verified against the current CA. Node.js would treat a
-    // resumed session without a certificate as trusted, and long-lived connections gain little from resumption.
-    // Renegotiation is disabled because TLS 1.2 would let it replace the verified certificate.
+    // Session tickets are disabled so that every connection is verified against the current CA. With tickets, Node.js
+    // would trust a resumed session that has no certificate. Long-lived connections gain little from tickets anyway.
+    // Renegotiation is disabled because in TLS 1.2 it can replace the verified certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
   return { certificate, contextOptions, context: contextOf(cert, contextOptions) };
@@ -103,7 +102,7 @@ function read(file: NamedFile): Buffer {
     throw wrong(file, `a file that can be read, and that fails with ${code}`, { mayPass });
   }
   if (bytes.includes("-----BEGIN ")) return bytes;
-  // An empty file may be temporary, because tools that fetch secrets create the file before filling it.
+  // The file may be empty only briefly, because tools that fetch secrets create a file before filling it.
   throw wrong(file, "a file in PEM, with a line -----BEGIN …", { mayPass: bytes.length === 0 });
 }
 

@@ -14,10 +14,8 @@ const yaml = (): typeof Yaml => require("yaml") as typeof Yaml;
 
 /** The largest edit distance at which an unknown key is treated as a typo. */
 const TYPO_MAX = 3;
-/** A larger file cannot be a config file. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** Maps each config file key to its name in `RawNodeOptions`. */
 const OPTION_OF_KEY: ReadonlyMap<string, string> = new Map(
   [...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map((option) => [keyOf(option), option]),
 );
@@ -79,7 +77,7 @@ function readText(flag: string, path: string): string {
   return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
 }
 
-/** Points out a no-break space, which often comes from a web page and which YAML does not treat as whitespace. */
+/** Returns a hint if the text has a no-break space, which YAML does not treat as whitespace. */
 function oddSpaceIn(text: string): string {
   const line = text.split("\n").findIndex((content) => content.includes("\u00a0")) + 1;
   return line === 0 ? "" : `; line ${line} has a no-break space (U+00A0)`;

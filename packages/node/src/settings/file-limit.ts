@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 /** The descriptors reserved for the log, the store, peers and Node.js itself. LevelDB alone uses up to 1,000. */
 const FILES_BESIDE = 1_500;
-/** A limit is never scaled below this number, because the node would be useless. */
+/** No connection limit is scaled below this number, because the node would then be useless. */
 const CONNECTIONS_MIN = 16;
 
 /** Returns the open-file limit, or null if unknown. Node.js raises the soft limit to the hard limit at startup. */
@@ -24,12 +24,12 @@ export interface ConnectionLimits {
   readonly httpRequests: number;
 }
 
-/** Scales the limits down to fit the open-file limit. A node must exit if it cannot open a log file (W1). */
+/** Scales the limits down to fit the open-file limit, since a node that cannot open a log file must exit (W1). */
 export function withinFiles<T extends ConnectionLimits>(limits: T, filesMax: number | null): T {
   if (filesMax === null) return limits;
   const { connections, httpRequests, waitingConnections } = limits;
   const wanted = connections + waitingConnections + httpRequests;
-  // Under a low open-file limit, connections may use half of it.
+  // Connections always get at least half of the descriptors, even if that leaves fewer than FILES_BESIDE.
   const room = Math.max(filesMax - FILES_BESIDE, filesMax >> 1);
   if (wanted <= room) return limits;
   const part = (count: number): number =>

@@ -6,11 +6,9 @@ import { UNSEEN, visible } from "../base/visible-text.js";
 import { holdsData } from "./holds-data.js";
 
 // Env files, systemd units and YAML keep the quotes and variables that a shell would remove or expand. Taken literally,
-// such a path names the wrong directory, where --init would create an empty cluster. Guessing is not safe either:
-// `"/data"` with its quotes is a relative path, so its data could be under any directory in which a node was ever
-// started. Such paths are therefore rejected.
+// such a path names the wrong directory, where --init would create an empty cluster. Stripping the quotes is not safe
+// either, because an earlier start may have stored data under the literal name. Such paths are therefore rejected.
 
-/** The context in which a path is resolved. */
 export interface Surroundings {
   /** The base for relative paths. It defaults to the process's working directory. */
   readonly cwd?: string;
@@ -112,7 +110,7 @@ export function filePath(given: Given, around: Surroundings = {}): string {
 
 /**
  * Resolves the directory of a node or a cluster. A directory that holds data is accepted whatever its name.
- * @throws {ConfigurationError} if the path is suspicious, or if it has no data but a misspelling of it does.
+ * @throws {ConfigurationError} if the path is suspicious, or if the data is under a misspelling of the path.
  */
 export function directoryPath(given: Given, around: Surroundings): string {
   const { setting, text } = given;
@@ -147,7 +145,7 @@ function otherSpellings(text: string, path: string, around: Surroundings): reado
     `file://${path}`,
     ...belowHome.flatMap((rest) => [`~${rest}`, `$HOME${rest}`, `\${HOME}${rest}`]),
   ];
-  // Without `cwd` the paths stay relative, because `process.cwd()` throws if the directory was deleted.
+  // Without `cwd`, leave the paths relative. Resolving them throws if the working directory was deleted.
   const { cwd } = around;
   return [...withLineEnds, ...spellings.map((other) => (cwd === undefined ? other : resolve(cwd, other)))];
 }

@@ -9,7 +9,6 @@ export interface HostPort {
 const HOST_NAME =
   /^(?=.{1,253}$)[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?(?:\.[a-z0-9_](?:[a-z0-9_-]*[a-z0-9_])?)*\.?$/i;
 
-/** Describes the input of `parseHostPort` for error messages. */
 export const HOST_PORT_ALLOWED = "HOST:PORT with a port from 1 to 65535, as in 127.0.0.1:7401 or [::1]:7401";
 
 /** Parses `host:port` or `[ipv6]:port`. Returns null for anything else. */
@@ -27,7 +26,6 @@ export function parseHostPort(text: string): HostPort | null {
   return valid && URL.canParse(`ws://${host}:${number}`) ? { host, port: number } : null;
 }
 
-/** Formats an address in the form that `parseHostPort` accepts. */
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

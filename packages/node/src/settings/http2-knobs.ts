@@ -1,7 +1,7 @@
 import { KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
 
-/** These settings limit what clients of gRPC and of the JSON gateway can make a node keep or do. */
+/** These settings limit the memory and work that clients of gRPC and of the JSON gateway can cost a node. */
 export const HTTP2_KNOBS = {
   grpcConnectionCalls: {
     default: 16_384,

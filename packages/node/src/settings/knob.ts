@@ -15,7 +15,6 @@ export interface Knob {
 
 const BYTE_UNITS: Readonly<Record<string, number>> = { "": 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
 
-/** Describes the valid values of a knob for an error message. */
 export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
   if (knob.unit === "bytes") return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB`;

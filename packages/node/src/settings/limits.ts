@@ -66,19 +66,17 @@ export function unreadBytesMax(options: NodeOptions): number {
   return Math.max(options.maxUnreadBytes, 2 * clientFrameBytes(options));
 }
 
-/** One connection may use half of this limit, which must fit the largest request of either protocol twice (C2). */
+/** Returns `--max-kept-bytes`, raised so that one connection's half fits two of the largest requests (C2). */
 export function keptBytesMax(options: NodeOptions): number {
   return Math.max(options.maxKeptBytes, 4 * Math.max(clientFrameBytes(options), options.etcdRequestBytes));
 }
 
-/** Rounds the segment size up to whole pages. */
 export function segmentBytes({ walSegmentBytes }: NodeOptions): number {
   return Math.ceil(walSegmentBytes / PAGE_BYTES) * PAGE_BYTES;
 }
 
 export type ClientAddressLimits = ReturnType<typeof addressLimits>;
 
-/** Returns the limits on the connections at the client address (C7). */
 export function addressLimits(options: NodeOptions) {
   return {
     connections: options.maxConnections,

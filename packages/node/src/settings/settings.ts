@@ -12,7 +12,7 @@ export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions 
 export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth" | "authWithoutPeerTls";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** An invalid setting. `setting` names the flag, variable or file location. The exit code is 2 unless `mayPass`. */
+/** An invalid setting. `setting` names the flag, variable or file location. The exit code is 2, or 69 if `mayPass`. */
 export class ConfigurationError extends Error {
   override readonly name = "ConfigurationError";
   readonly code = "BAD_CONFIGURATION";

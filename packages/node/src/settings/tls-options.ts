@@ -15,7 +15,7 @@ export type TlsFileName =
 /** The certificates of the node's two addresses. An address without certificates does not use TLS. */
 export interface TlsOptions {
   readonly clientCertificates: CertificateFiles | null;
-  /** These are also used for outgoing connections, because members always authenticate each other. */
+  /** Used for outgoing connections too, because members always authenticate each other. */
   readonly peerCertificates: CertificateFiles | null;
 }
 
@@ -42,7 +42,7 @@ function clientFiles(settings: Settings): CertificateFiles | null {
   }
   if (isAuthOn && ca === null)
     throw missing("trustedCaFile", `the CA of which ${wanting} wants clients to show a certificate`);
-  // A CA implies that clients should be verified, so a forgotten switch must not silently admit every client.
+  // Giving a CA suggests that clients should be verified. A forgotten switch must not silently admit every client.
   if (ca !== null && settings.given("clientCertAuth") === null)
     throw missing("clientCertAuth", `true or false, whether clients must show one of ${ca.setting}`);
   return { who: "clients", ...pairOf("certFile", cert, "keyFile", key), ca: isAuthOn ? ca : null };

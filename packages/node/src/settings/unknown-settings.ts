@@ -2,7 +2,6 @@ import { nearestName, unknownFields, warnOfFields } from "@raftkv/protocol/optio
 import { KNOBS } from "./knobs.js";
 import { SETTINGS } from "./setting-table.js";
 
-/** The field names of `RawNodeOptions`. */
 export const SETTING_NAMES = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)];
 
 /** Warns once about each unknown field. Unknown fields cannot be an error, because 0.1.0 and 0.2.0 accept them. */
