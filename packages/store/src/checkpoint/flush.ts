@@ -11,13 +11,10 @@ export interface FlushSource extends DurabilityTarget {
 }
 
 /**
- * Writes the immutable memtable as a table of `L` records, and makes all writes queued before the call durable (S2).
+ * Writes the immutable memtable as a table of latest versions, and makes all earlier writes durable (S2).
  *
- * The change records are made durable first. Rollback uses them to find the `L` records to restore, so a power loss
- * must never leave an `L` record without its change record (S1).
- *
- * The collector may remove `L` records concurrently. It cannot touch this memtable's keys, because they changed after
- * the checkpoint and the collector stops at the checkpoint.
+ * The changes are made durable first, because a rollback finds the latest versions to restore through them (S1). The
+ * garbage collector may run concurrently, but it stops at the checkpoint, and this memtable's versions are newer.
  */
 export async function flushMemtable(source: FlushSource): Promise<void> {
   const { memtables, latest, database, inlineValueBytesMax } = source;

@@ -17,7 +17,7 @@ const REUSED_CHANGES_MAX = 2 ** 18;
 /** The memory that a change uses in addition to its record and record key. */
 export const CHANGE_OVERHEAD_BYTES = LENGTHS_BYTES + Float64Array.BYTES_PER_ELEMENT;
 
-/** The key and value of a put, as byte ranges. Buffer views would be most of the garbage that a put creates. */
+/** The key and value of a put, as byte ranges. Creating Buffer views for them would cause most of a put's garbage. */
 export interface PlacedPut {
   readonly keySource: Uint8Array;
   readonly keyFrom: number;
@@ -28,23 +28,21 @@ export interface PlacedPut {
 }
 
 /**
- * Stores a memtable's changes in order, as encoded bytes. LevelDB's records are written from here, and readers find
- * here the changes that LevelDB does not have yet. Objects would live just long enough for V8's garbage collector to
- * copy each of them twice.
+ * Stores a memtable's changes in order. They are kept as bytes, because V8's garbage collector would copy each object
+ * twice. The write queue reads the changes from here, and so do readers until LevelDB has them.
  */
 export class ChangeMemory {
   readonly #values: ValueSlabs;
   readonly #location: string;
   readonly #slabs: Slab[] = [];
   #isLent = false;
-  /** The addresses of all changes, in order. */
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
   /** The location of the last appended change, and the number of its slab. */
   readonly last = new ChangeRef();
   lastSlab = 0;
 
-  /** Changes are stored in the slabs of `values`, which double as the value cache. `location` is used in errors. */
+  /** Changes are stored in the slabs of the value cache, `values`. */
   constructor(values: ValueSlabs, location: string) {
     this.#values = values;
     this.#location = location;
@@ -74,7 +72,7 @@ export class ChangeMemory {
   /** Points `ref` at the change with this address. The bytes are valid until `drop`, unless `lend` was called. */
   locate(address: number, ref: ChangeRef): void {
     const slab = Math.floor(address / ADDRESSES_PER_SLAB);
-    // `| 0` keeps V8 from representing all derived offsets as doubles, which would halve the speed of key comparisons.
+    // Without `| 0`, V8 would hold all offsets as doubles, which would halve the speed of key comparisons.
     ref.read((this.#slabs[slab] as Slab).bytes, (address - slab * ADDRESSES_PER_SLAB) | 0);
   }
 

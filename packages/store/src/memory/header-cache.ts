@@ -16,9 +16,8 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * The number of cells in a bucket of the hash table, which fill two CPU cache lines. At a load factor of one third,
- * fewer than 1 in 10,000 keys find their bucket full (1 in 200 with 8 cells). A full bucket evicts an entry, and until
- * that version is flushed, every miss in this cache must also search the memtables.
+ * The number of cells per bucket of the hash table. A full bucket evicts an entry, which slows down every miss until
+ * the next flush. With 16 cells, that happens to fewer than 1 in 10,000 keys, and with 8 cells to 1 in 200.
  */
 const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
@@ -26,11 +25,11 @@ const CELL_WORDS = 2;
 const BUCKET_WORDS = WAYS * CELL_WORDS;
 /** The table has one cell per this many bytes of cache. With 16-byte keys, a third of the cells are in use. */
 const BYTES_PER_CELL = 32;
-/** The ring takes this share of a cache, and the table takes the rest. */
+/** The ring buffer's share of the cache's memory. The hash table takes the rest. */
 export const RING_SHARE = 1 - (CELL_WORDS * WORD_BYTES) / BYTES_PER_CELL;
-/** Deletions are worth a pass over the table once they fill this share of the ring. */
+/** `dropDeletions` scans the table only once deletions fill this share of the ring. */
 const DELETIONS_SHARE = 1 / 4;
-/** Positions have 32 bits. A ring of this size wraps at least twice before a position does. */
+/** Positions have 32 bits, so the ring must be small enough to wrap at least twice before they overflow. */
 export const CACHE_BYTES_MAX = 2 ** 30;
 /** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
 const BUCKET_BITS_FROM = 9;
@@ -59,9 +58,9 @@ export class HeaderCache {
   /** The ring, viewed as words. */
   readonly #words: Uint32Array;
   /**
-   * The hash table. Each cell holds an unsigned hash and a position with the `TAKEN` bit set, or 0 if it is free. A
-   * position counts bytes as if the ring never wrapped. Only its low 32 bits are stored, so the cells of overwritten
-   * entries are freed each time the ring wraps, before they could look valid again.
+   * The hash table. A cell holds a key's hash and its entry's position with the `TAKEN` bit set, or 0 if it is free. A
+   * position is the number of bytes appended to the ring before the entry, modulo 2^32. Each time the ring wraps, the
+   * cells of overwritten entries are freed, so that an overflow cannot make them look valid again.
    */
   readonly #cells: Uint32Array;
   readonly #buckets: number;
@@ -70,7 +69,6 @@ export class HeaderCache {
   #head: number;
   /** The position at which the ring last wrapped. */
   #lapStart: number;
-  /** See `liveBytes` and `valueBytes`. */
   #liveBytes = 0;
   #valueBytes = 0;
   /** An upper bound on the size of the entries that are deletions. */
@@ -104,12 +102,12 @@ export class HeaderCache {
     this.#cell = -1;
   }
 
-  /** No version above this revision was evicted or rejected, so a key that misses has no version above it. */
+  /** The highest revision that may have been evicted or rejected. A key that is not cached has no newer version. */
   get lostRevision(): number {
     return this.#lostRevision;
   }
 
-  /** Returns true if storing the entry would wrap the ring for the first time. `copyTo` must be called before that. */
+  /** Returns true if storing the entry would wrap the ring for the first time and start overwriting entries. */
   isAboutToWrap(entry: Entry): boolean {
     if (entry.headerFrom - entry.keyFrom > KEY_BYTES_MAX) return false;
     const ringBytes = this.#ring.length;
@@ -121,14 +119,14 @@ export class HeaderCache {
     return this.#liveBytes;
   }
 
-  /** The size of those entries' values, if they were ever cached. */
+  /** The total size of the values of the live entries, counting only values that were ever cached. */
   get valueBytes(): number {
     return this.#valueBytes;
   }
 
   /**
-   * Drops the deletions at or below `flushedRevision`, if there are many deletions, and returns whether it looked for
-   * them. Dropping one does not count as a loss, because the tables have that version (S15).
+   * If there are many deletions, drops those at or below `flushedRevision` and returns true. This does not raise
+   * `lostRevision`, because the tables on disk have those deletions (S15).
    */
   dropDeletions(flushedRevision: number): boolean {
     if (this.#deletionBytes <= DELETIONS_SHARE * this.#ring.length) return false;
@@ -172,7 +170,6 @@ export class HeaderCache {
     }
   }
 
-  /** Prefetches the bucket for a hash into the CPU cache. */
   prefetchBucket(hash: number): void {
     if (this.#buckets === 0) return;
     const first = this.#firstCell(hash);
@@ -293,7 +290,7 @@ export class HeaderCache {
     return at + PREFIX_BYTES + (this.#word(at, 0) & LOWER);
   }
 
-  /** Writes the entry at `at`, copying from `from`, which skips the key if the key is already in place. */
+  /** Writes the entry at `at`. The bytes are copied starting at `from`, which lets an update skip the key. */
   #fill(at: number, entry: Entry, from: number): void {
     const { source, keyFrom, headerFrom, headerTo, slab, valueStart, valueBytes, slot } = entry;
     const ring = this.#ring;
@@ -311,7 +308,6 @@ export class HeaderCache {
     if (!entry.isEmpty) markValueElsewhere(ring, moved + headerFrom);
   }
 
-  /** Whether the entry at `at` has the key in source[from, to). */
   #hasKey(at: number, source: Uint8Array, from: number, to: number): boolean {
     const ring = this.#ring;
     if ((this.#word(at, 0) & LOWER) !== to - from) return false;
@@ -379,7 +375,7 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // Once the ring has wrapped, any entry may be overwritten. Assuming the newest is cheaper than checking.
+    // After the first wrap, new entries overwrite old ones. Rather than read their revisions, assume the worst case.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }

@@ -4,16 +4,14 @@
 export const KEY_BYTES_MAX = 1_024;
 export const WORD_BYTES = Uint32Array.BYTES_PER_ELEMENT;
 /**
- * An entry begins with six words, followed by the key and the header:
+ * An entry begins with six words, followed by the key and the header. The slab number needs two words, because a busy
+ * store can use 2^32 slabs within weeks.
  *
  *     0     length of the key (lower half) and of the header (upper half)
  *     1     room for key and header (lower half), offset of the value in its slab (upper half)
  *     2     length of the value
  *     3     the key's slot in its memtable
  *     4, 5  number of the slab, lower word first
- *
- * The slab's number needs two words: each large value that is read gets a slab, so 2^32 are used within
- * weeks.
  */
 const PREFIX_WORDS = 6;
 export const PREFIX_BYTES = PREFIX_WORDS * WORD_BYTES;
@@ -24,10 +22,7 @@ export const SLAB_AT = 4;
 /** An entry has this much spare room, so that the key's next header usually fits in place. */
 const SPARE_BYTES = 6;
 
-/**
- * The argument of `HeaderCache.set`: a key and its header, which are adjacent in `source`, the location of the value, and
- * the key's slot in its memtable. One object is reused, so that a put allocates nothing.
- */
+/** The argument of `HeaderCache.set`. Key and header are adjacent in `source`. One instance is reused for all puts. */
 export class Entry {
   source: Buffer = Buffer.alloc(0);
   keyFrom = 0;

@@ -7,29 +7,28 @@ import type { Predecessor } from "../record/predecessor.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
-/** A growing partition is rebuilt in one event-loop turn. With 10 million keys, that takes about 2 ms (C5). */
+/** Many partitions keep each one quick to rebuild. With 10 million keys, a rebuild takes about 2 ms (C5). */
 const PARTS_MAX = 512;
 /** An index with a small limit has fewer partitions, so that each can grow to this size. */
 const PART_BYTES_MIN = 16 * 1024;
 /** The initial size of a partition. An empty index takes 1 MiB, which holds about 5,000 keys without growing. */
 const PART_BYTES_FIRST = 2 * 1024;
-/** A ring is smaller than its share by up to this much, because the table has whole buckets. */
+/** A partition's ring buffer may be this much smaller than RING_SHARE suggests, because of rounding. */
 const ROUNDING_BYTES = 256;
 /** A full partition grows by this factor. */
 const GROWTH = 1.5;
 /** A small partition grows faster, because allocating it costs more than its unused space does. */
 const SMALL_GROWTH = 3;
-/** A few spares are enough, because most partitions have one of two sizes at any time. */
+/** The number of replaced partitions kept for reuse. Most partitions have one of two sizes, so a few are enough. */
 const SPARES_MAX = 3;
 
 /**
- * The in-memory index of latest versions. For each key it stores the record header (all that a put needs to know about
- * the previous version), the location of the value and the key's memtable slot. A 16-byte key uses 70 to 120 bytes. A
- * lookup takes at most 1 µs, compared with 3 to 10 µs in LevelDB.
+ * The in-memory index of latest versions. For each key it stores the record header, the location of the value and the
+ * key's memtable slot. A 16-byte key uses 70 to 120 bytes. A lookup takes at most 1 µs, versus 3 to 10 on disk.
  *
  * The index grows up to a limit, after which new keys evict the oldest ones. Overwriting a key does not refresh its
- * age. Keys are partitioned by hash and each partition grows separately, so that growing never blocks for long.
- * Deleted keys leave the index once the tables have their deletions, and the partitions then shrink.
+ * age. Keys are partitioned by hash and each partition grows separately, so that growing never blocks for long. A
+ * deleted key leaves the index once its deletion has been flushed to the tables.
  */
 export class HeaderIndex {
   readonly #parts: HeaderCache[];
@@ -42,11 +41,9 @@ export class HeaderIndex {
   /** The hash and the partition of the key of the last `find`. */
   #hash = 0;
   #part: HeaderCache;
-  /** Replaced partitions, by size. They are kept so that their memory can be reused. */
   readonly #spares = new Map<number, HeaderCache>();
   readonly #directory: string;
 
-  /** `directory` is used in error messages. */
   constructor(bytesMax: number, directory: string, flushedRevision = 0) {
     this.#directory = directory;
     this.#flushedRevision = flushedRevision;
@@ -61,7 +58,6 @@ export class HeaderIndex {
     this.#bytes = parts * bytes;
   }
 
-  /** The memory allocated so far. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -129,16 +125,16 @@ export class HeaderIndex {
   }
 
   /**
-   * Drops the deletions at or below `flushedRevision` and shrinks the partitions that held many (S15). It yields after
-   * each such partition, and the index may be used in between.
+   * Drops the deletions at or below `flushedRevision` and shrinks the partitions that held many of them (S15). The
+   * generator yields after each such partition, and the index may be used in between.
    */
   *shrink(flushedRevision: number): Generator<void, void, void> {
     this.#flushedRevision = flushedRevision;
-    // Each partition is read when its turn comes, because a `set` may have replaced it.
+    // `entries()` is lazy, so it sees a partition that a `set` replaced during a `yield`.
     for (const [number, part] of this.#parts.entries()) {
       if (!part.dropDeletions(flushedRevision)) continue;
       const bytes = this.#grownFor(GROWTH * part.liveBytes, this.#firstBytes);
-      // The new ring has room for all entries, so the newest revision is not needed.
+      // The new partition has room for all entries and evicts none, so its `newest` argument is unused.
       if (bytes < part.bytes) this.#rebuild(number, bytes, Infinity);
       yield;
     }
@@ -159,7 +155,7 @@ export class HeaderIndex {
     this.#part.find(entry.source, entry.keyFrom, entry.headerFrom, this.#hash);
   }
 
-  /** Returns the first size from `bytes` on whose ring holds `ringBytes`, or the limit. */
+  /** Grows the partition size `bytes` in steps until its ring can hold `ringBytes` or the limit is reached. */
   #grownFor(ringBytes: number, bytes: number): number {
     const fits = RING_SHARE * bytes > ringBytes + ROUNDING_BYTES;
     return fits || bytes === this.#partBytesMax ? bytes : this.#grownFor(ringBytes, this.#grown(bytes));

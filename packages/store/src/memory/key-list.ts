@@ -15,8 +15,8 @@ export class MutableKeyRef implements KeyRef {
 }
 
 /**
- * Stores copies of keys contiguously, numbered from 0 in insertion order, so that they can be sorted quickly. Keys are
- * about a twentieth of the size of their changes, so sorting the copies causes far fewer cache misses.
+ * Stores copies of keys contiguously, numbered from 0 in insertion order. Sorting these copies causes far fewer cache
+ * misses than sorting the keys inside their changes, which are about twenty times as large.
  */
 export class KeyList {
   readonly #slabs: Buffer[] = [];
@@ -63,7 +63,6 @@ export class KeyList {
     this.#count = 0;
   }
 
-  /** Prefetches a key into the CPU cache. */
   prefetch(number: number): void {
     const bounds = this.#bounds;
     const bytes = this.#slabs[bounds[3 * number] as number] as Buffer;

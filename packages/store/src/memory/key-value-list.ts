@@ -8,16 +8,17 @@ const LEASE_AT = 7;
 /** The value offset of an entry that has no value yet. */
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
-/** Up to the usual page size, the list grows in large steps, because an allocation costs as much as ten entries. */
+/**
+ * Up to the usual page size, the list grows in large steps, because an allocation costs as much as adding ten entries.
+ */
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
-/** Read buffers up to this total size may be retained, however little of them the list uses. */
+/** A read buffer holds blocks read from a table. The list may keep this many bytes of them alive unconditionally. */
 const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
-/** Larger values are not copied, because they make up at least an eighth of the buffer they were read in. */
+/** Larger values are not copied. They fill at least an eighth of their buffer, so keeping it alive wastes little. */
 const COPIED_BYTES_MAX = 1_024;
 
-/** The metadata of a key. See `KeyValue`. */
 export interface KeyMetadata {
   readonly createRevision: number;
   readonly modRevision: number;
@@ -34,7 +35,6 @@ export interface ValueRef {
   readonly valueEnd: number;
 }
 
-/** A mutable `ValueRef`, for reuse. */
 export type MutableValueRef = { -readonly [Field in keyof ValueRef]: ValueRef[Field] };
 
 /**
@@ -50,7 +50,7 @@ export class KeyValueList {
   /** Small keys and values are copied here, so that they do not keep large read buffers alive (C7). */
   #copies = Buffer.alloc(0);
   #copied = 0;
-  /** The current table read buffer, the total size of all retained read buffers, and the part that entries use. */
+  /** The current read buffer, the total size of the read buffers kept alive, and the bytes of them that entries use. */
   #read: Buffer | null = null;
   #readBytes = 0;
   #usedBytes = 0;
@@ -136,7 +136,10 @@ export class KeyValueList {
     this.sources.length = 2 * length;
   }
 
-  /** Returns true if the entry may refer to its read buffer. The list must use half of the buffers it retains (C7). */
+  /**
+   * Returns true if the entry may point into its read buffer instead of being copied. Beyond READ_BYTES_FREE, the
+   * entries must use at least half of the bytes that the list keeps alive (C7).
+   */
   #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
     if (!this.#takesAll || header.valueFrom < 0) return false;
     if (bytes !== this.#read) {
@@ -154,7 +157,6 @@ export class KeyValueList {
     this.numbers = larger;
   }
 
-  /** Copies the bytes into `#copies` and returns their offset. */
   #copy(source: Buffer, from: number, to: number): number {
     const at = this.#copied;
     if (at + to - from > this.#copies.length) {

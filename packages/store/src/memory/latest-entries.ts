@@ -12,7 +12,7 @@ const FIRST_KEY = Buffer.alloc(0);
 /** Changes are stored in write order, not key order, so they are prefetched in groups of this size. */
 const AHEAD = 32;
 
-/** Produces the `L` records of an immutable memtable in key order, directly from the bytes of its changes. */
+/** Produces the table entries for a memtable's latest versions, in key order. */
 export class LatestEntries implements EntrySource {
   readonly countMax: number;
   readonly offsets = new EntryOffsets();
@@ -28,7 +28,6 @@ export class LatestEntries implements EntrySource {
   #aheadFrom = 0;
   #aheadTo = 0;
 
-  /** A value larger than `inlineValueBytesMax` is left out of its record. */
   constructor({ changes, slots }: Memtable, inlineValueBytesMax: number) {
     this.countMax = slots.size;
     this.#changes = changes;
@@ -44,7 +43,7 @@ export class LatestEntries implements EntrySource {
     return true;
   }
 
-  /** Each step is a separate short loop, so that the CPU can overlap its cache misses. */
+  /** Prefetches the next changes. The work is split into short loops, so that the CPU can overlap the cache misses. */
   #readAhead(): boolean {
     const ahead = this.#ahead;
     let count = 0;

@@ -14,7 +14,7 @@ import { performance } from "../bytes/timers.js";
 
 /** The maximum number of keys that a scan visits in one step. */
 const KEYS_PER_STEP = 256;
-/** A scan checks the clock this often, because a key whose value is in LevelDB takes 50 times as long (C5). */
+/** A scan checks the clock this often (C5). Counting keys is not enough, as some keys take 50 times as long. */
 const KEYS_PER_CLOCK_CHECK = 16;
 
 export type Order = "ascending" | "descending";
@@ -48,7 +48,6 @@ export class ScannedKey {
   readonly header = new RecordHeader();
   readonly #directory: string;
 
-  /** `directory` is used in error messages. */
   constructor(directory: string) {
     this.#directory = directory;
   }
@@ -77,9 +76,8 @@ export class ScannedKey {
 }
 
 /**
- * Scans the keys in a range by merging the memtables with the tables, so that no flush is needed. Each key comes with
- * the version that was its latest when the scan began, or with a newer one. For a consistent result, the caller uses
- * `History` to step back from newer versions to its read revision.
+ * Scans the keys in a range by merging the memtables with the tables. Each key comes with the version that was its
+ * latest when the scan began, or with a newer version. To read at one revision, the caller steps back with `History`.
  *
  *     while (await scan.nextStep()) for (; scan.isAtKey; scan.advance()) …
  */

@@ -27,7 +27,7 @@ const RECORD_KEY = new Scratch();
 const NUMBER_BYTES = 17;
 /** The time that `shrink` may use per event-loop turn (C5). */
 const SHRINKING_TURN_MS = 2;
-/** Slabs also hold overwritten values. At this multiple of the live data, 1 in 3,000 random keys has left the cache. */
+/** The value cache may grow to this multiple of the live data. That is enough to keep all but 1 in 3,000 values. */
 const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;
 const NO_SLAB = { slab: 0, start: 0 };
@@ -35,14 +35,14 @@ const NO_SLAB = { slab: 0, start: 0 };
 /**
  * Finds the latest version of each key, in memory if possible and otherwise in the tables.
  *
- * The index caches the headers of as many keys as fit, and the slabs cache recently written or read values. An index
- * entry is always its key's latest version. If the index has evicted an unflushed version, every miss searches the
- * memtables before the tables, so an older version is never mistaken for the latest.
+ * The index caches key headers, and the slabs cache recent values. An index entry is always its key's latest version.
+ * After the index has evicted an unflushed version, the tables may be outdated for that key. Until the next flush,
+ * every index miss therefore searches the memtables first.
  *
- * Numbered keys written with `putNew` bypass the index. There are millions of them, they are rarely looked up, and
- * indexing would double the cost of their puts. While such a key is unflushed, a miss on any numbered key also searches
- * the memtables. The index may still hold a garbage-collected deletion of such a key, so a flushed deletion of a
- * numbered key is treated as a miss. Deleting a numbered key that is not in the index bypasses the index too.
+ * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts.
+ * `putNew` bypasses the index for them, and so does deleting one that is not indexed. This has two consequences:
+ * - While such a write is unflushed, an index miss on any numbered key also searches the memtables.
+ * - If the index holds a flushed deletion of a numbered key, it counts as a miss, as the key may have been rewritten.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -131,7 +131,7 @@ export class LatestVersions {
     this.#leavesOut = "any";
   }
 
-  /** Returns true if the deletion just found in the index may have been collected and its key rewritten by `putNew`. */
+  /** Returns true if the deletion just found in the index may be stale, because `putNew` may have rewritten the key. */
   #mayBeOutdated(source: Uint8Array, from: number, to: number): boolean {
     return isNumbered(source, from, to) && this.#index.modRevision <= this.#memtables.flushedRevision;
   }
@@ -144,7 +144,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A version that bypasses the index ends the hold on its key, so a held version is the latest.
+      // A held version is still the latest, because `add` drops it when a deletion bypasses the index.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
@@ -180,8 +180,8 @@ export class LatestVersions {
   }
 
   /**
-   * Frees the memory of deleted keys and overwritten values, after a memtable of `flushedBytes` was flushed (S15). A
-   * busy store keeps slabs for two such memtables, because it would only have to allocate them again.
+   * Frees the memory of deleted keys and overwritten values after a flush (S15). Slabs for two more memtables of
+   * `flushedBytes` are kept, because a busy store would soon allocate them again.
    */
   async shrink(flushedBytes: number): Promise<void> {
     const steps = this.#index.shrink(this.#memtables.flushedRevision);
@@ -194,8 +194,8 @@ export class LatestVersions {
   }
 
   /**
-   * Keeps a key's latest version in memory until `release`, so that applying the next entry does not read the disk. The
-   * version cannot go stale, because no other entry is applied in between and the entry's own changes are found first.
+   * Keeps a key's latest version in memory until `release`, so that applying the next log entry does not read the disk.
+   * Only that entry can change the key in the meantime, and lookups find its changes before the held version.
    */
   hold(version: Version): void {
     this.#expectUpTo(version, this.#memtables.newest);
@@ -212,7 +212,7 @@ export class LatestVersions {
     if (this.#held.size > 0) this.#held.clear();
   }
 
-  /** Searches memory only. It finds all unflushed versions and any cached ones, possibly without their values. */
+  /** Like `get`, but searches only memory, where all unflushed versions are. The result may lack its value. */
   peek(key: Buffer): Version | null {
     const index = this.#index;
     const memtables = this.#memtables;

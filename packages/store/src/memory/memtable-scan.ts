@@ -9,7 +9,6 @@ import type { SortedSlots } from "./sorted-slots.js";
 /** Versions are scattered in memory, so a scan prefetches this many at a time to overlap the cache misses. */
 const CHUNK = 16;
 
-/** The keys in [start, end). A null `end` means that there is no upper bound. */
 export interface Keys {
   readonly start: Buffer;
   readonly end: Buffer | null;
@@ -47,7 +46,7 @@ export class MemtableScan {
     const scans = this.#scans;
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
-      // Only scans listed after `first` can be at the same key. They are compared with it, so it advances last.
+      // `first` advances last, because the other scans are compared with its current key.
       if (scan !== first && compare(scan.ref, first.ref) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
       if (scan === first) break;
@@ -71,12 +70,11 @@ function compare(a: ChangeRef, b: ChangeRef): number {
 }
 
 class SingleScan {
-  /** The location of the current version. */
   readonly ref = new ChangeRef();
   readonly #changes: ChangeMemory;
   readonly #slots: SortedSlots;
   readonly #cursor: SlotCursor;
-  /** Holds slot numbers, which `#fetch` replaces with change addresses. Changes never move, so these stay valid. */
+  /** The next slot numbers, which `#fetch` replaces with the addresses of their changes. */
   readonly #chunk: number[] = [];
   #length = 0;
   #at = 0;
@@ -87,7 +85,6 @@ class SingleScan {
     this.#cursor = order === "ascending" ? slots.ascending(start, end) : slots.descending(start, end);
   }
 
-  /** Advances to the next version. Returns false at the end. */
   next(): boolean {
     if (this.#at === this.#length) this.#fetch();
     if (this.#length === 0) return false;
@@ -96,7 +93,7 @@ class SingleScan {
     return true;
   }
 
-  /** The iterations of each loop are independent, so the CPU can overlap their cache misses. */
+  /** Prefetches the next changes. The work is split into short loops, so that the CPU can overlap the cache misses. */
   #fetch(): void {
     const chunk = this.#chunk;
     let length = 0;

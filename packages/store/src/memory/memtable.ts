@@ -35,12 +35,11 @@ export class Memtable {
 }
 
 /**
- * The memtables hold the latest versions whose `L` records are not in the tables yet. Their changes are in LevelDB or
- * queued for it, so recovery does not depend on this memory (S3). In this package, LevelDB's own memtable is called its
- * write buffer.
+ * The memtables hold the latest versions that are not in the sorted tables yet. The same changes are also in LevelDB or
+ * queued for it, so recovery does not depend on this memory (S3).
  *
- * Changes go into the active memtable. A flush makes it immutable, writes it as a table in key order, and drops it. A
- * key that is overwritten many times between flushes therefore gets only one record.
+ * Changes go into the active memtable. A flush makes that memtable immutable, writes it as a table, and drops it. A key
+ * that is overwritten many times between flushes therefore gets only one record in the table.
  */
 export class Memtables {
   readonly #values: ValueSlabs;
@@ -69,7 +68,6 @@ export class Memtables {
     return this.#flushedRevision;
   }
 
-  /** The revision of the last change. */
   get newest(): number {
     return this.#newest;
   }
@@ -106,7 +104,6 @@ export class Memtables {
     return modRevision > this.#activeFrom;
   }
 
-  /** Searches the active memtable for a key's slot. */
   slotOf(key: Buffer): number | null {
     return this.#active.slots.find(key);
   }
@@ -152,7 +149,6 @@ export class Memtables {
     return this.#immutable;
   }
 
-  /** The newest revision in the immutable memtable. */
   get immutableRevision(): number {
     return this.#activeFrom;
   }

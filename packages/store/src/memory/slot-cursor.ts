@@ -81,7 +81,6 @@ class RunCursor {
     this.#left = to - from;
   }
 
-  /** Advances to the next slot. Returns false at the end. */
   next(): boolean {
     if (this.#left === 0) return false;
     const run = this.#run;

@@ -12,8 +12,8 @@ export interface KeyRef {
 export type Locate<Ref extends KeyRef> = (id: number, ref: Ref) => void;
 
 /**
- * Keys are sorted as 64-bit integers. Each integer holds five bytes of the key, the key's remaining length capped at
- * six (so that a prefix sorts first), and the key's index in the part being sorted.
+ * Keys are sorted as 64-bit integers. Each integer holds the next five bytes of a key, then the key's remaining length,
+ * and then the key's index. The length, capped at six, makes "ab" sort before "ab\0".
  */
 const WINDOW_BYTES = 5;
 const MORE = WINDOW_BYTES + 1;
@@ -33,9 +33,9 @@ interface Part {
 }
 
 /**
- * Sorts up to 2^21 ids by their keys, which must be distinct. A comparison sort would access each key about a dozen
- * times. This sort reads a key once per five bytes that it shares with others, usually just once, and lets V8 sort the
- * resulting integers natively, without a comparison callback.
+ * Sorts up to 2^21 ids by their keys, which must be distinct. Each pass packs five bytes of every key into an integer,
+ * and lets V8 sort the integers natively. Keys that tie get another pass. Most keys are read only once, whereas a
+ * comparison sort would read each about a dozen times.
  */
 export function sortByKey<Ref extends KeyRef>(
   ids: Uint32Array,

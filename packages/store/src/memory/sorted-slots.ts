@@ -5,13 +5,12 @@ import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
- * New keys are sorted once they reach this count or size, which takes 1 to 2 ms (C5). Size matters because long common
- * prefixes make comparisons slow. Sorting often also keeps the code JIT-compiled, whereas sorting 100,000 keys once
- * every ten seconds takes 30 to 170 ms.
+ * New keys are sorted once they reach this count or this total size, which takes 1 to 2 ms (C5). Sorting often also
+ * keeps the sort code optimized by V8. Sorting 100,000 keys every ten seconds would take 30 to 170 ms each time.
  */
 const RUN_SLOTS_MAX = 8 * 1024;
 const RUN_KEY_BYTES_MAX = 1024 * 1024;
-/** Larger runs are not merged. Merging 64 Ki slots blocks for 15 to 30 ms, and three runs scan as fast as two. */
+/** Runs are merged only up to this size. A larger merge would block for 15 to 30 ms and barely speed up scans. */
 const MERGED_SLOTS_MAX = 32 * 1024;
 
 /**
@@ -102,7 +101,7 @@ export class SortedSlots {
     for (let slot = slots.next(); slot >= 0; slot = slots.next()) yield this.address(slot);
   }
 
-  /** Like `in`, but returns a cursor over slots. A flush would spend a fifth of its time in the generator. */
+  /** Like `in`, but returns a cursor over slots. The cursor makes a flush a fifth faster than the generator would. */
   ascending(start: Buffer, end: Buffer | null): SlotCursor {
     return this.#cursor(start, end, 1);
   }
@@ -141,7 +140,7 @@ export class SortedSlots {
     this.#runs.push(last);
   }
 
-  /** Keys often come sorted already, for example those of a range that is deleted. */
+  /** Keys often arrive in order, for example when a range is deleted. */
   #isAscending(run: Uint32Array): boolean {
     for (let i = 1; i < run.length; i++) if (this.#compare(run[i - 1] ?? 0, run[i] ?? 0) > 0) return false;
     return true;

@@ -4,10 +4,9 @@ import type { Slab } from "../bytes/slab-pool.js";
 const SLAB_BYTES = 64 * 1024;
 /** Unused slabs are kept in reserve up to this share of the total. */
 const SPARE_SHARE = 1 / 4;
-/** A larger value gets a slab of its own, so that at most this much of a shared one is left unused. */
+/** A larger value gets its own slab. This limits the space wasted at the end of a shared slab. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 8;
 
-/** A slab that is being filled, with its number and the bytes used. */
 class OpenSlab {
   slab: Slab;
   number = 0;
@@ -18,7 +17,6 @@ class OpenSlab {
   }
 }
 
-/** The location of a value in the slabs. */
 export interface SlabPosition {
   /** The slab's number, 1 or more. */
   readonly slab: number;
@@ -26,13 +24,11 @@ export interface SlabPosition {
 }
 
 /**
- * Caches values in append-only slabs. When the cache is full, the oldest slab is evicted as a whole, so eviction is
- * cheap and the limit includes dead space. Values that are still being read are copied to a newer slab before they are
- * evicted (see `isOld`).
+ * Caches values in append-only slabs. When the cache is full, the oldest slab is evicted as a whole. Values that are
+ * still being read are copied to a newer slab before that (see `isOld`).
  *
- * Written values and read values fill separate slabs. A memtable keeps its slabs alive after eviction, and the
- * separation stops it from also retaining values that were only read. A slab is reused once it has no references,
- * unless a view of it was given to a caller.
+ * Written values and read values fill separate slabs, because a memtable keeps the slabs of its changes alive and
+ * should not keep read values alive with them. An unreferenced slab is reused, unless a caller was given a view of it.
  */
 export class ValueSlabs {
   readonly #bytesMax: number;
@@ -100,7 +96,7 @@ export class ValueSlabs {
     this.#pool.release(slab);
   }
 
-  /** Returns true if the slab is in the older half of the cache. The only slab of a cache is not old. */
+  /** Returns true if the slab is in the older half of the cache. */
   isOld(number: number): boolean {
     return 2 * number < this.#first + this.#next - 1;
   }
