@@ -6,7 +6,7 @@ import { EmptyRevisions } from "./empty-revisions.js";
 const HEADER = new RecordHeader();
 
 /**
- * Copies changes from a snapshot or from a store of an older format. Those sources lack the `FOLLOWED` flag, which
+ * Copies changes from a snapshot or from a store of an older format. Both sources lack the `FOLLOWED` flag, which
  * every change except the last of its revision must have (S13). The changes of a revision arrive in key order, so the
  * change with the highest `sub` so far is held back until the revision is complete.
  */

@@ -200,7 +200,7 @@ function isLive([key, record]: Entry): boolean {
 
 /**
  * Iterates over LevelDB in blocks. A block is either one unpacked record, or a pack plus all other records that belong
- * to the pack's revisions. Those other records are usually removal marks.
+ * to the pack's revisions. The other records are usually removal marks.
  */
 class Blocks {
   readonly #iterator: DatabaseIterator;
