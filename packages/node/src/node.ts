@@ -141,7 +141,7 @@ export class Node implements RunningNode {
       onPage: httpRoutes({
         ...this.#statusSource(),
         authority: this.#authority,
-        metrics: this.#metrics.registry,
+        metrics: () => this.#metrics.registry,
         snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),
       onFailed: (error) => this.fail(error),

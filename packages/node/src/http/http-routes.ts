@@ -24,7 +24,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 
 export interface HttpRoutesOptions extends StatusSource {
   readonly authority: Authority;
-  readonly metrics: Registry;
+  readonly metrics: () => Registry;
   /** Returns null on a witness and while the node is not serving. */
   readonly snapshots: () => GroupSnapshots | null;
 }
@@ -92,8 +92,8 @@ async function answer(
       await snapshot(options, request, response, url);
       return;
     case "/metrics":
-      response.writeHead(200, { "content-type": options.metrics.contentType });
-      response.end(await options.metrics.metrics());
+      response.writeHead(200, { "content-type": options.metrics().contentType });
+      response.end(await options.metrics().metrics());
       return;
     default:
       if (protocols.page(request, response)) return;

@@ -1,6 +1,7 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
-import { Counter, Gauge, Registry, collectDefaultMetrics } from "prom-client";
+import { Gauge, Registry, collectDefaultMetrics } from "prom-client";
+import type { Counter } from "prom-client";
 import { ReplicaDiffersError } from "../base/errors.js";
 import type { Group } from "../group/group.js";
 import type { HashChecksState } from "../group/replica/hash-checks.js";
@@ -57,6 +58,7 @@ export interface MetricsSource {
 }
 
 export interface NodeMetrics {
+  /** The registry is built on first use, because the process's collectors wake it a hundred times a second. */
   readonly registry: Registry;
   /** Reports the current leader, or null if none is known. */
   readonly leaderSeen: (name: string | null) => void;
@@ -68,7 +70,12 @@ let ofProcess: Registry | null = null;
 function processMetrics(): Registry {
   if (ofProcess === null) {
     ofProcess = new Registry();
+    const { system, user } = process.cpuUsage();
     collectDefaultMetrics({ register: ofProcess });
+    // prom-client counts CPU time only from this moment on.
+    const earlierMicros = { cpu: system + user, cpu_system: system, cpu_user: user };
+    for (const [name, micros] of Object.entries(earlierMicros))
+      (ofProcess.getSingleMetric(`process_${name}_seconds_total`) as Counter).inc(micros / 1e6);
   }
   return ofProcess;
 }
@@ -78,6 +85,24 @@ function processMetrics(): Registry {
  * cost to the write path. docs/reference/metrics.md describes each metric.
  */
 export function createMetrics(source: MetricsSource): NodeMetrics {
+  let registry: Registry | null = null;
+  let leaderChanges = 0;
+  let lastLeader: string | null = null;
+  const leaderSeen = (name: string | null): void => {
+    // A failed election, or one that the previous leader wins, does not count as a change of leader.
+    if (name === null || name === lastLeader) return;
+    if (lastLeader !== null) leaderChanges += 1;
+    lastLeader = name;
+  };
+  return {
+    get registry() {
+      return (registry ??= createRegistry(source, () => leaderChanges));
+    },
+    leaderSeen,
+  };
+}
+
+function createRegistry(source: MetricsSource, leaderChanges: () => number): Registry {
   const registry = new Registry();
   registry.setDefaultLabels({ node: source.node });
   for (const metric of processMetrics().getMetricsAsArray()) {
@@ -314,17 +339,11 @@ export function createMetrics(source: MetricsSource): NodeMetrics {
     registers: [registry],
   });
   for (const name of ["sync", "nosync"]) mode.set({ mode: name }, name === source.fsmSyncMode ? 1 : 0);
-  const leaderChanges = new Counter({
-    name: "raftkv_raft_leader_changes_total",
-    help: "Changes to another leader that this node saw",
-    registers: [registry],
-  });
-  let lastLeader: string | null = null;
-  const leaderSeen = (name: string | null): void => {
-    // A failed election, or one that the previous leader wins, does not count as a change of leader.
-    if (name === null || name === lastLeader) return;
-    if (lastLeader !== null) leaderChanges.inc();
-    lastLeader = name;
-  };
-  return { registry, leaderSeen };
+  counter(
+    registry,
+    "raftkv_raft_leader_changes_total",
+    "Changes to another leader that this node saw",
+    leaderChanges,
+  );
+  return registry;
 }

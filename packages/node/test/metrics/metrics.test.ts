@@ -17,6 +17,15 @@ describe("raftkv_raft_leader_changes_total", () => {
   });
 });
 
+describe("process_cpu_seconds_total", () => {
+  it("includes the time before the first scrape", async () => {
+    const { system, user } = process.cpuUsage();
+    const text = await createMetrics(idleSource()).registry.metrics();
+    const seconds = Number(/^process_cpu_seconds_total\S* (\S+)$/m.exec(text)?.[1]);
+    expect(seconds).to.be.at.least((system + user) / 1e6 - 1e-6);
+  });
+});
+
 describe("a histogram of durations", () => {
   it("is what Prometheus expects: cumulative buckets up to +Inf, sum in seconds, count, the node's label", async () => {
     const registry = new Registry();
