@@ -12,7 +12,7 @@ import type { GroupHost } from "./group-host.js";
 import { openReplica } from "./healing/open-replica.js";
 import { RunMark } from "./healing/run-mark.js";
 import { demandKnownFormats } from "./log-format.js";
-import { paceOf, raftOptions } from "./raft-options.js";
+import { paceOf, raftOptions, skippedTicks } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import { durable, recover } from "./replica/recovery.js";
 import type { Replica } from "./replica/replica.js";
@@ -55,8 +55,10 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
     if (!isWitness(record)) replica = await replicaOf(host, directory, runMark);
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
     const core = raftOptions(options, record, log.epoch);
+    const raft = new Raft<LogProposal>(core, restart);
+    for (let left = skippedTicks(options, core, restart); left > 0; left -= 1) raft.step({ kind: "tick" });
     const group = new Group(host, {
-      raft: new Raft<LogProposal>(core, restart),
+      raft,
       pace: paceOf(options, core),
       replica,
       appliedIndex: restart.appliedIndex,

@@ -1,6 +1,7 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
-import type { RaftOptions, RaftStatus } from "raft-ts";
+import type { RaftOptions, RaftRestart, RaftStatus } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
+import { KNOBS } from "../settings/knobs.js";
 import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
@@ -24,6 +25,16 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
     // Writes that timed out hold no permit but are still uncommitted, so this exceeds the in-flight limit (C2).
     uncommittedBytesMax: 2 * inflightBytesMax(options),
   };
+}
+
+/**
+ * Returns how many ticks of its first election timeout a server skips. A server in term 0 has no leader to wait for, so
+ * only the random part remains. If a leader does exist, the pre-vote fails harmlessly (R4). At most the default timeout
+ * is skipped, so a server with a longer timeout still campaigns later than the others.
+ */
+export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { hardState }: RaftRestart): number {
+  if (hardState.currentTerm > 0) return 0;
+  return Math.min(raft.electionTimeoutTicks - 1, Math.floor(KNOBS.electionTimeoutMs.default / tickMs));
 }
 
 /** A server's Raft timings, rounded to whole ticks. */
