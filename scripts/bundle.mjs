@@ -138,7 +138,8 @@ for (const { code, fileName, map } of chunks.toSorted((one, other) => one.isEntr
   const sources = map?.sources.map((source) => shownPath(resolve(BUNDLE, source))) ?? [];
   const mappings = map?.mappings ?? "";
   files.set(`${basename(fileName, ".cjs")}.map.json`, JSON.stringify({ version: 3, sources, mappings }));
-  files.set(fileName, code);
+  // The header shares the first line, which holds only "use strict", so the map stays valid.
+  files.set(fileName, `(function (exports, require, module, __moduleUrl, __dirname) {${code}\n})`);
 }
 mkdirSync(BUNDLE, { recursive: true });
 for (const [name, text] of files) {

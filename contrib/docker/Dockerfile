@@ -12,11 +12,6 @@ RUN npm install --global --no-audit --no-fund /packed/raftkv-[0-9]*.tgz \
 USER node
 # Every setting has an environment variable; see docs/reference/settings.md.
 ENV RAFTKV_DATA_DIR=/var/lib/raftkv
-# A small young generation saves about 30 MiB, and a node produces little garbage.
-# V8 gets one background thread instead of four, which would compete on a machine with few cores.
-ENV NODE_OPTIONS="--max-semi-space-size=4 --v8-pool-size=1"
-# Huge pages and these malloc thresholds save about 5% of the CPU time and 20 MiB of memory.
-ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144
 VOLUME /var/lib/raftkv
 EXPOSE 7401 7501
 # On SIGTERM a node hands over leadership, finishes its writes and takes a checkpoint. Allow for that with --stop-timeout 30.

@@ -1,5 +1,6 @@
 // Keeps V8's compiled code in the user's cache directory. The cache only saves time, so every failure is ignored.
 "use strict";
+const { isAscii } = require("node:buffer");
 const fs = require("node:fs");
 const { basename, dirname, isAbsolute, join } = require("node:path");
 const { Script } = require("node:vm");
@@ -101,13 +102,14 @@ exports.CodeCache = class CodeCache {
   }
 
   /** Compiles `source`, using the cached code if there is any. */
-  compile(/** @type {string} */ source, /** @type {{ filename: string, lineOffset?: number }} */ options) {
-    if (this.#directory === null) return new Script(source, options);
+  compile(/** @type {Buffer} */ source, /** @type {string} */ filename) {
+    const text = source.toString(isAscii(source) ? "latin1" : "utf8");
+    if (this.#directory === null) return new Script(text, { filename });
     // A chunk's name ends with its hash. Leaving that out lets a new build overwrite the files of the old one.
-    const name = basename(options.filename).replace(/(?:\.[\w-]{8})?\.cjs$/, "");
+    const name = basename(filename).replace(/(?:\.[\w-]{8})?\.cjs$/, "");
     const path = join(this.#directory, `${this.#prefix}.${name}.v8`);
     const checksum = crc32(source);
-    const script = new Script(source, { ...options, cachedData: readCode(path, checksum) });
+    const script = new Script(text, { filename, cachedData: readCode(path, checksum) });
     if (script.cachedDataRejected !== false) this.#unsaved.push({ path, checksum, script });
     return script;
   }

@@ -24,8 +24,8 @@ function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
   const file = join(BUNDLE, name);
   let chunk = chunks.get(file);
   if (chunk !== undefined) return chunk.exports;
-  const source = `(function (exports, require, module, __moduleUrl, __dirname) {\n${readFileSync(file, "utf8")}\n})`;
-  const run = cache.compile(source, { filename: file, lineOffset: -1 }).runInThisContext();
+  // Each chunk is one function expression.
+  const run = cache.compile(readFileSync(file), file).runInThisContext();
   const requireAny = (/** @type {string} */ id) =>
     id.startsWith("./") ? loadChunk(id, cache) : requireInstalled(id);
   chunks.set(file, (chunk = { exports: {} }));

@@ -1,21 +1,12 @@
+import { createRequire } from "node:module";
 import type { NodeOptions } from "@raftkv/node";
-
-/**
- * Tunes the allocator of glibc 2.35 and later; other C libraries ignore the variable. A node accesses 100 MiB or more
- * of native memory at random, which is faster with 2 MiB pages. Most Linux distributions provide those pages only on
- * request ("madvise"). The fixed thresholds make a node return about 20 MiB of freed memory to the system.
- */
-const ALLOCATOR =
-  "glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Returns the environment for a node process: `env` plus the allocator settings. */
-export function nodeEnvironment(env: Environment): Environment {
-  const { GLIBC_TUNABLES: own = "" } = env;
-  // The user's tunables go last, because the last value of a tunable wins.
-  return { ...env, GLIBC_TUNABLES: own === "" ? ALLOCATOR : `${ALLOCATOR}:${own}` };
-}
+/** Returns the options for Node.js and the environment with which a node is started. */
+export const { tuning } = createRequire(import.meta.url)("../../bin/node-process.cjs") as {
+  readonly tuning: (env: Environment) => { readonly options: readonly string[]; readonly env: Environment };
+};
 
 /** The expected reader of `node.log`, which decides the log style if the node's settings do not. */
 export type LogReader = "person" | "program";

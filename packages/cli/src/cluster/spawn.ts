@@ -6,15 +6,10 @@ import { EXIT, exitMeaning } from "../exit-codes.js";
 import { nodeDirectory, nodeLogPath } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { exitReason } from "./last-words.js";
-import { nodeEnvironment } from "./node-environment.js";
+import { tuning } from "./node-environment.js";
 import type { Environment } from "./node-environment.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
-/**
- * A node produces little garbage, so V8's default semi-space of 16 MiB (48 MiB in total) brings no measurable gain. V8
- * gets one background thread instead of four, because four threads compete with each other on two processors.
- */
-const V8_OPTIONS = ["--max-semi-space-size=4", "--v8-pool-size=1"];
 
 /** A node process that this process has spawned. */
 export interface StartedNode {
@@ -69,15 +64,16 @@ export function spawnNode(
   mkdirSync(raw.dataDir, { recursive: true });
   const log = openSync(nodeLogPath(directory, node.name), "a");
   const logFromByte = fstatSync(log).size;
+  const tuned = tuning(env);
   // --data-dir must come first, because `nodeProcessState` recognizes the process by it.
-  const args = [...V8_OPTIONS, BIN, "node", "start", "--data-dir", raw.dataDir, "--name", raw.name];
+  const args = [...tuned.options, BIN, "node", "start", "--data-dir", raw.dataDir, "--name", raw.name];
   if (raw.init) args.push("--init");
   args.push("--listen-client", raw.listenClient, "--listen-peer", raw.listenPeer);
   args.push("--initial-cluster", raw.initialCluster);
   const child = spawn(process.execPath, args, {
     detached: true,
     stdio: ["ignore", log, log],
-    env: nodeEnvironment(env),
+    env: tuned.env,
   });
   closeSync(log);
   let ending: Ending | null = null;

@@ -59,6 +59,18 @@ describe("the bundled command", () => {
     expect(output.match(/LOADED.*/g)).to.deep.equal(["LOADED ws"]);
   });
 
+  it("restarts a bare `node start` once, with a node's options and the same pid", async function () {
+    if (!("execve" in process)) this.skip();
+    const env = preloading(
+      "console.log('START', process.pid, process.execArgv[0], process.env.GLIBC_TUNABLES);",
+    );
+    const [code, output] = await run("node start --help", env);
+    const starts = (output.match(/^START.*/gm) ?? []).map((line) => line.split(" "));
+    expect([code, starts.length]).to.deep.equal([0, 2]);
+    expect(starts[1]?.slice(1, 3)).to.deep.equal([starts[0]?.[1], "--max-semi-space-size=4"]);
+    expect(starts[1]?.[3]).to.contain("glibc.malloc.trim_threshold");
+  });
+
   it("has the whole node in the entry file, so that a running node survives an upgrade of the bundle", () => {
     const entry = readFileSync(new URL("../../dist/bundle/node.cjs", import.meta.url), "utf8");
     expect(entry).to.contain("class LogWriter").and.contain("/etcdserverpb.KV/");

@@ -10,7 +10,7 @@ const { CodeCache } = createRequire(import.meta.url)("../../bin/code-cache.cjs")
   CodeCache: new (
     env: NodeJS.ProcessEnv,
     key: string,
-  ) => { compile(source: string, options: { filename: string }): Script; save(): void };
+  ) => { compile(source: Buffer, filename: string): Script; save(): void };
 };
 
 describe("the cache of compiled code", () => {
@@ -23,7 +23,7 @@ describe("the cache of compiled code", () => {
   /** Compiles and runs `source` as a new process would. */
   function run(source: string, env: NodeJS.ProcessEnv = {}): { result: unknown; isCached: boolean } {
     const cache = new CodeCache({ HOME: home, ...env }, "test");
-    const script = cache.compile(source, { filename: "chunk.cjs" });
+    const script = cache.compile(Buffer.from(source), "chunk.cjs");
     const result: unknown = script.runInThisContext();
     cache.save();
     return { result, isCached: script.cachedDataRejected === false };

@@ -1,20 +1,20 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
-import { nodeEnvironment, withLogStyle } from "../../dist/cluster/node-environment.js";
+import { tuning, withLogStyle } from "../../dist/cluster/node-environment.js";
 
-const ALLOCATOR =
-  "glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
+const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
 
 describe("The environment of a node's process", () => {
   it("has what the C library reads as it begins, beside what was there", () => {
-    expect(nodeEnvironment({ PATH: "/bin" })).to.deep.equal({ PATH: "/bin", GLIBC_TUNABLES: ALLOCATOR });
+    expect(tuning({ PATH: "/bin" }).env).to.deep.equal({ PATH: "/bin", GLIBC_TUNABLES: ALLOCATOR });
   });
 
   it("leaves the last word to the user", () => {
     const own = { GLIBC_TUNABLES: "glibc.malloc.hugetlb=0" };
-    expect(nodeEnvironment(own)).to.deep.equal({
+    expect(tuning(own).env).to.deep.equal({
       GLIBC_TUNABLES: `${ALLOCATOR}:glibc.malloc.hugetlb=0`,
     });
+    expect(tuning({ NODE_OPTIONS: "--max_semi_space_size=64" }).options).to.deep.equal(["--v8-pool-size=1"]);
   });
 
   it("asks for readable log lines only where a person reads them and has chosen no style", () => {
@@ -27,10 +27,12 @@ describe("The environment of a node's process", () => {
     expect(withLogStyle(env, { logStyle: "json" }, "person")).to.deep.equal(env);
   });
 
-  it("is the same in the systemd unit and in the image", () => {
-    for (const file of ["systemd/raftkv@.service", "docker/Dockerfile"]) {
-      const text = readFileSync(new URL(`../../../../contrib/${file}`, import.meta.url), "utf8");
-      expect(text, file).to.include(`GLIBC_TUNABLES=${ALLOCATOR}\n`);
-    }
+  it("is the same in the systemd unit, for Node.js 20", () => {
+    const text = readFileSync(
+      new URL("../../../../contrib/systemd/raftkv@.service", import.meta.url),
+      "utf8",
+    );
+    expect(text).to.include(`GLIBC_TUNABLES=${ALLOCATOR}\n`);
+    expect(text).to.include(`NODE_OPTIONS=${tuning({}).options.join(" ")}"`);
   });
 });

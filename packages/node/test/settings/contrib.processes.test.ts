@@ -38,12 +38,7 @@ describe("contrib/docker", () => {
   );
 
   it("sets variables that a node has, and what they say together is a cluster of three", () => {
-    // The first two are Node.js's own, and the C library's.
-    const known = new Set([
-      "NODE_OPTIONS",
-      "GLIBC_TUNABLES",
-      ...Object.keys(SETTINGS).map(environmentNameOf),
-    ]);
+    const known = new Set(Object.keys(SETTINGS).map(environmentNameOf));
     const nodes = Object.entries(services).map(([name, { environment, ports }]) => {
       const variables = { ...image, ...environment };
       expect(Object.keys(variables).filter((variable) => !known.has(variable))).to.deep.equal([]);
