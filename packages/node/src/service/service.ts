@@ -66,7 +66,7 @@ export interface Protocol {
   /** Receives the protocol's connections and HTTP requests from the client address. */
   readonly handler?: ProtocolHandler;
   leaderChanged?(): void;
-  /** Called at each tick once the cluster has formed. `nowMs` is monotonic. */
+  /** Called about every 10 to 150 ms once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
   /** Called after an applied batch's replies and events, to send them together. Not called after other replies. */
   flush?(): void;
