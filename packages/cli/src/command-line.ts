@@ -17,9 +17,7 @@ const KEY_COMMANDS = new Set(["put", "get", "del", "incr", "range", "watch", "tx
 /** The options of `kv range` that etcdctl accepts on `get`. */
 const RANGE_OPTIONS = new Set("--prefix --from-key --limit --keys-only --count-only --order".split(" "));
 
-/**
- * Arguments stay strings: `007` is not a number and `--a.b` is not an object. A repeated option takes its last value.
- */
+/** Arguments stay strings, so `007` is not a number and `--a.b` is not an object. The last repeated option wins. */
 const PARSING = {
   "parse-numbers": false,
   "parse-positional-numbers": false,
@@ -204,7 +202,6 @@ class CommandParsed extends Error implements Chosen {
   }
 }
 
-/** Returns the arguments as yargs should see them. */
 function argumentsForParser(typed: readonly string[], dashes: number): readonly string[] {
   // Shell completion passes an unfinished command line, which may end with `--`.
   if (typed[0] === "--get-yargs-completions") return typed;
@@ -213,10 +210,7 @@ function argumentsForParser(typed: readonly string[], dashes: number): readonly 
   return shieldPositionals(hideKeyOption(command === "lock" ? typed.slice(0, dashes) : typed));
 }
 
-/**
- * Parses the command line and returns its action. Returns null after printing a help text or the version.
- * @throws {CliError} USAGE.
- */
+/** Parses the command line and returns its action. Returns null after printing a help text or the version. */
 async function choose(given: readonly string[], context: Context): Promise<Chosen["action"]> {
   // Like git and kubectl, accept `raftkv help kv put`.
   let args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
@@ -226,7 +220,7 @@ async function choose(given: readonly string[], context: Context): Promise<Chose
     return null;
   }
   if (args[0] === "node" && args[1] === "start") {
-    // To yargs, --help-all only modifies --help.
+    // yargs honors --help-all only together with --help.
     if (args.some((arg) => /^--help-all(?:=|$)/.test(arg))) args = ["node", "start", "--help", "--help-all"];
     const { plainStart } = await import("./commands/node.js");
     const action = plainStart(context, args.slice(2));

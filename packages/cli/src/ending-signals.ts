@@ -27,9 +27,8 @@ export function endAsFirstProcessBy(signals: readonly NodeJS.Signals[]): void {
 }
 
 /**
- * Runs `body` with an AbortSignal that fires on a termination signal, so that `body` can release its locks. Once `body`
- * returns, the process terminates with that signal. Further signals are ignored until then, so the cleanup must be
- * quick.
+ * Runs `body` with an AbortSignal that fires on a termination signal, so that `body` can release its locks. The process
+ * terminates once `body` returns. Further signals are ignored until then, so the cleanup must be quick.
  */
 export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const ending = new AbortController();

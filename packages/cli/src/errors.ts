@@ -41,10 +41,7 @@ export interface ErrorReport {
   readonly facts?: CliError["facts"];
 }
 
-/**
- * Returns the code, message and exit code to report for an error. An error without a string `code` is a bug in raftkv,
- * so it is reported as INTERNAL with its stack trace.
- */
+/** Describes an error for the user. An error without a `code` is a bug, and is reported as INTERNAL with its stack. */
 export function reportOf(error: unknown): ErrorReport {
   if (!(error instanceof Error))
     return { code: "INTERNAL", message: String(error), exitCode: EXIT.brokenInvariant };

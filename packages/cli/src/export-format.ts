@@ -13,8 +13,8 @@ import type { FoundKey } from "./output/key-value-text.js";
 //   {"key":"members/me","value":"10.0.0.7","lease":42}
 //   {"end":true,"keys":2}
 //
-// Version 2 adds streams and the `ttlMs` field. It is used only when an export needs one of them, so an older raftkv
-// can read all other exports, and rejects these instead of importing an expiring key as permanent.
+// Version 2 adds streams and the `ttlMs` field. Exports that need neither use version 1, so an older raftkv can read
+// them. An older raftkv rejects version 2, rather than importing an expiring key as permanent.
 
 const FORMAT = "raftkv-export";
 const VERSIONS = [1, 2];
@@ -56,7 +56,6 @@ export type ExportLine =
       readonly kind: "entry";
       readonly key: Buffer;
       readonly value: Buffer;
-      /** Whether the key was attached to a lease. */
       readonly hasLease: boolean;
       /** The remaining lifetime, or 0 if the key does not expire. */
       readonly ttlMs: number;

@@ -21,7 +21,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   else process.exit(output.exit);
 });
 
-// A failed standard error is no reason to stop, because the exit code still reports the result.
+// A failure to write to standard error is ignored, because the exit code still reports the result.
 process.stderr.on("error", () => undefined);
 
 // On a crash Node.js would exit with 1, which means a negative answer here. A node installs its own handler.

@@ -14,9 +14,8 @@ function idOf(dataDir: string): string | null {
 }
 
 /**
- * Returns the id of the cluster in `directory`. Ports do not identify a cluster, because another cluster may use them
- * while this one is stopped. Returns null if no node has an id, or if the ids differ, as they do after `admin
- * force-new-cluster`.
+ * Returns the cluster's id, or null if no node has one or the ids differ, as after `admin force-new-cluster`. Ports
+ * cannot identify a cluster, because another cluster may use them while this one is stopped.
  */
 export function clusterIdIn(directory: string, { nodes }: ClusterState): string | null {
   const ids = new Set(nodes.map(({ name }) => idOf(nodeDirectory(directory, name))));

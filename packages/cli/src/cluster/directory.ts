@@ -68,10 +68,7 @@ function nodeIn(path: string, value: unknown): ClusterNode {
   };
 }
 
-/**
- * Returns the recorded state, or null if the directory has no cluster file.
- * @throws {CliError} BAD_CLUSTER_FILE if the file is unreadable, malformed or in a newer format.
- */
+/** Returns null if there is no cluster file. Throws BAD_CLUSTER_FILE if it is unreadable, malformed or too new. */
 export function readCluster(directory: string): ClusterState | null {
   const path = join(directory, FILE);
   let text: string;
@@ -94,7 +91,6 @@ export function readCluster(directory: string): ClusterState | null {
   return { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
 }
 
-/** Like `readCluster`, but also returns null if the file is damaged. */
 export function readClusterOrNull(directory: string): ClusterState | null {
   try {
     return readCluster(directory);
@@ -103,7 +99,6 @@ export function readClusterOrNull(directory: string): ClusterState | null {
   }
 }
 
-/** @throws {CliError} NO_CLUSTER. */
 export function requireCluster(directory: string): ClusterState {
   const state = readCluster(directory);
   if (state !== null) return state;

@@ -1,8 +1,5 @@
 /** The package ships no types, so the one function that we use is declared here. */
 declare module "fs-native-extensions" {
-  /**
-   * Tries to lock the whole file exclusively (an open-file-description lock on Linux, flock on macOS). Returns false
-   * without waiting if the file is already locked.
-   */
+  /** Tries to lock the whole file exclusively (OFD lock on Linux, flock on macOS). Returns false if it is locked. */
   export function tryLock(fd: number): boolean;
 }

@@ -63,20 +63,14 @@ function linesFrom(path: string, from: number): readonly string[] {
   }
 }
 
-/**
- * Returns the likely reason why a node exited: the last error after byte `from` of its log, or otherwise the last line.
- * Returns null if the node logged nothing.
- */
+/** Returns the likely reason for a node's exit: the last error logged after byte `from`, or the last line, or null. */
 export function exitReason(path: string, from: number): string | null {
   const words = linesFrom(path, from).map(parseLogLine);
   const last = words.findLast(({ isError }) => isError) ?? words.at(-1);
   return last === undefined ? null : last.text.trim().slice(0, LINE_CHARACTERS_MAX);
 }
 
-/**
- * Returns the last progress message after byte `from` of a node's log, or null. A node logs its progress when opening
- * its log or store takes a while (see `OpeningLines` in packages/node).
- */
+/** Returns the last startup progress message after byte `from`, or null (see `OpeningLines` in packages/node). */
 export function lastProgress(path: string, from: number): string | null {
   const words = linesFrom(path, from).map(parseLogLine);
   return words.findLast(({ isProgress }) => isProgress)?.text ?? null;

@@ -24,10 +24,7 @@ function isStillThere(path: string, fd: number): boolean {
   }
 }
 
-/**
- * Opens and locks the file, or returns null if another process holds the lock. The kernel releases the lock when its
- * holder exits, so there are no stale locks to detect, and no race to take one over.
- */
+/** Returns the locked file, or null if another process holds it. The kernel releases the locks of dead processes. */
 function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number | null {
   const fd = openSync(path, "a+");
   try {
@@ -54,10 +51,7 @@ function holderOf(path: string): string {
   }
 }
 
-/**
- * Runs `body` while no other command can change the cluster. The directory must exist.
- * @throws {CliError} CLUSTER_BUSY, with the pid of the lock's holder.
- */
+/** Runs `body` while no other command can change the cluster. The directory must exist. May throw CLUSTER_BUSY. */
 export async function withClusterLock<T>(directory: string, body: () => Promise<T> | T): Promise<T> {
   const path = join(directory, LOCK_FILE);
   // This is a native module, so only commands that change a cluster load it.

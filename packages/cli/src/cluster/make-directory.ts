@@ -17,9 +17,8 @@ function isDirectory(path: string): boolean {
 }
 
 /**
- * Creates a directory and its missing parents, and returns the created paths, outermost first. It does not use the
- * `recursive` option of Node.js, which loops forever on paths such as `/proc/x`.
- * @throws {CliError} NOT_EMPTY if the path is a file, or BAD_DIRECTORY if a directory cannot be created.
+ * Creates a directory and its missing parents, and returns the created paths, outermost first. The `recursive` option
+ * of `mkdirSync` is avoided because it loops forever on paths such as `/proc/x`.
  */
 export function makeDirectory(path: string): readonly string[] {
   const missing: string[] = [];

@@ -7,10 +7,7 @@ import type { Environment } from "./node-environment.js";
 /** `cluster start` has no TLS flags. Like its nodes, it reads the environment variables. */
 const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
-/**
- * Returns the TLS settings with which `cluster start` probes the nodes that it started, or null if they use none.
- * @throws {CliError} USAGE if the nodes require a client certificate and the command has none.
- */
+/** Returns the TLS settings for probing the started nodes, or null. Throws USAGE if a client certificate is missing. */
 export function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
   if (clientCertificates === null) return null;
   const tls = findTls(NOTHING_TYPED, { env, cwd: process.cwd() });

@@ -31,7 +31,6 @@ function requirePort(option: string, first: number, count: number): void {
   throw usageError(`${option} is ${first}, but must be from 1 to ${last}, or 0 for any free ports${why}`);
 }
 
-/** @throws {CliError} USAGE if a number is out of range. */
 export function checkWish({ nodes, clientPort, peerPort }: ClusterWish): void {
   const count = nodes ?? DEFAULT_NODES;
   requireWhole("--nodes", count, 1, NODES_MAX);
@@ -66,10 +65,7 @@ function portOf(address: string | undefined): number | null {
   return splitAddress(address ?? "")?.port ?? null;
 }
 
-/**
- * Checks that the options match the existing cluster, which always resumes with its original layout.
- * @throws {CliError} USAGE, with the recorded value.
- */
+/** Throws USAGE if the options differ from those of the existing cluster, whose layout cannot be changed. */
 export function checkResumed(directory: string, state: ClusterState, wish: ClusterWish): void {
   const [first] = state.nodes;
   const recorded = [

@@ -11,7 +11,7 @@ const COMMAND_CHARACTERS_MAX = 40;
 const FREE_PORT_TRIES = 50;
 /**
  * This range is below Linux's ephemeral ports, so an outgoing connection cannot take a port before the node binds it.
- * It is also below the range that tests use (`freePorts` in @raftkv/node), so a stopped cluster can resume.
+ * It is also below the range of `freePorts` in @raftkv/node, so tests do not take the ports of a stopped cluster.
  */
 const FREE_PORT_FROM = 14_000;
 const FREE_PORT_TO = 20_000;
@@ -25,7 +25,6 @@ export function listenFault({ host, port }: AddressParts): Promise<string | null
   });
 }
 
-/** Returns the inodes of the sockets that listen on the port. */
 function listeningInodes(port: number): Set<string> {
   const inodes = new Set<string>();
   for (const path of ["/proc/net/tcp", "/proc/net/tcp6"]) {
@@ -96,10 +95,7 @@ export async function requireFreePorts(wanted: readonly WantedPort[], remedy: st
   if (taken.length > 0) throw new CliError("PORT_IN_USE", EXIT.usage, [...taken, remedy].join("\n"));
 }
 
-/**
- * Returns the first of `count` consecutive free ports that are not in `avoid`. The ports are not reserved: if another
- * process takes one first, the start fails with an error that names the port.
- */
+/** Returns the first of `count` consecutive free ports outside `avoid`. The ports are not reserved. */
 export async function findFreePorts(
   host: string,
   count: number,

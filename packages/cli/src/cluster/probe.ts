@@ -11,7 +11,6 @@ export type Probe<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly reason: string; readonly denial?: Denial };
 
-/** The error codes with which a node denies access. */
 export type Denial = "UNAUTHENTICATED" | "LOGIN_FAILED" | "PERMISSION_DENIED";
 const DENIALS: readonly Denial[] = ["UNAUTHENTICATED", "LOGIN_FAILED", "PERMISSION_DENIED"];
 
@@ -86,7 +85,7 @@ export function denialOf({ statusCode }: IncomingMessage, body: string): Denial 
   return DENIALS.find((code) => body.includes(`"code":"${code}"`)) ?? null;
 }
 
-/** Recognizes an overloaded node, which rejects a request in the status line or in plain text instead of JSON. */
+/** Recognizes the 503 responses of an overloaded node, which have no JSON body. */
 function overloadReason({ statusCode, statusMessage }: IncomingMessage, body: string): string | null {
   if (statusCode !== 503) return null;
   if (statusMessage === "Too Many Connections") return "it has too many connections (HTTP 503)";
@@ -141,7 +140,6 @@ export async function probeStatus(
   return { ok: false, reason: `the server at ${address} is not a raftkv node` };
 }
 
-/** Fetches a node's metrics in the Prometheus text format. */
 export async function probeMetrics(
   address: string,
   timeoutMs: number,
@@ -154,7 +152,7 @@ export async function probeMetrics(
   return status === 200 ? { ok: true, value: body } : { ok: false, reason: `it answered HTTP ${status}` };
 }
 
-/** Checks whether process `pid` answers on the client address, which implies that its data directory exists. */
+/** Checks whether process `pid` answers on the client address. A node that answers has created its data directory. */
 export async function isListening(
   address: string,
   pid: number | null,
@@ -220,7 +218,6 @@ export async function postCheckpoint(
   return { ok: false, reason: `the server at ${address} is not a raftkv node` };
 }
 
-/** Extracts the reason from a node's JSON error response. */
 export function probeReason(body: string): string | null {
   try {
     const { error, reason } = JSON.parse(body) as { error?: unknown; reason?: unknown };

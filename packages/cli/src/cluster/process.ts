@@ -51,10 +51,7 @@ function hasEnded(pid: number): boolean {
 /** `ending` means that the process is exiting but may still hold its ports and its data directory. */
 export type NodeProcessState = "running" | "ending" | "gone";
 
-/**
- * Returns the state of the node process `pid`. Pids are reused, so the process counts as the node only if its command
- * line names `dataDir`.
- */
+/** Pids are reused, so process `pid` counts as the node only if its command line names `dataDir`. */
 export function nodeProcessState(pid: number, dataDir: string): NodeProcessState {
   if (!isAlive(pid)) return "gone";
   const commandLine = commandLineOf(pid);

@@ -48,7 +48,6 @@ export class Recovery {
     return this.listens || this.#said !== null;
   }
 
-  /** The cluster's members according to the node's latest status. */
   get members(): NodeStatus["members"] {
     return this.#status?.members ?? [];
   }

@@ -78,11 +78,7 @@ function refuseForeign(directory: string): void {
   );
 }
 
-/**
- * Starts all nodes of the cluster in `directory`, or creates a new cluster if the directory has none. Returns once the
- * processes are spawned. Call `waitUntilServing` to wait for a leader.
- * @throws {CliError} ALREADY_RUNNING, PORT_IN_USE, USAGE, NOT_EMPTY, BAD_CLUSTER_FILE, BAD_DIRECTORY, CLUSTER_BUSY.
- */
+/** Spawns all nodes of the cluster in `directory`, creating the cluster if needed. It does not wait for a leader. */
 export async function startCluster(
   directory: string,
   wish: ClusterWish,
@@ -158,10 +154,7 @@ function exitCodeOf(nodes: readonly StartedNode[]): ExitCode {
 }
 
 export interface ServingWait {
-  /**
-   * How long to wait while no node makes progress. Once a leader is serving, this is also how long to wait for the
-   * remaining nodes.
-   */
+  /** How long to wait without progress, and how long to wait for the remaining nodes once a leader is serving. */
   readonly limitMs: number;
   readonly signal: AbortSignal;
   readonly onRecovering?: OnRecovering;
@@ -171,9 +164,8 @@ export interface ServingWait {
 export type OnRecovering = (line: string) => void;
 
 /**
- * Waits until a leader is serving, and records which nodes have initialized their data directories. Gives up when fewer
- * than a majority are alive. Returns a line about the nodes that do not answer yet, or null.
- * @throws {CliError} START_FAILED, with the exit reason of each dead node.
+ * Waits until a leader is serving, and records which nodes have initialized their data directories. Throws START_FAILED
+ * if fewer than a majority are alive. Returns a message about the nodes that do not answer yet, or null.
  */
 export async function waitUntilServing(
   { directory, state, started, tls }: StartedCluster,
@@ -232,7 +224,6 @@ export async function waitUntilServing(
   throw new CliError("START_FAILED", exitCodeOf(dead()), `no leader is serving: ${ends.join(" | ")}`);
 }
 
-/** Returns the nodes of a newly started cluster that have already exited. */
 export function endedNodes({
   directory,
   state,

@@ -22,10 +22,7 @@ interface StoppedProcesses {
 
 const namesOf = (nodes: readonly ClusterNode[]): string[] => nodes.map((node) => node.name);
 
-/**
- * Stops the running nodes in parallel and waits for them to exit. It needs only the pids, so it works even if the
- * cluster's directory was deleted. See `stopNodes` for `onSlow`.
- */
+/** Stops nodes like `stopNodes`, but needs only their pids, so it works even if the cluster's directory was deleted. */
 export async function stopProcesses(
   directory: string,
   nodes: readonly ClusterNode[],
@@ -50,10 +47,7 @@ function readUnwritable(directory: string, error: unknown): ClusterState {
   return requireCluster(directory);
 }
 
-/**
- * Stops all running nodes of the cluster in parallel and waits for them to exit. Nodes that are still running after
- * `limitMs` are passed to `onSlow` and then killed.
- */
+/** Stops all nodes in parallel. Nodes that still run after `limitMs` are passed to `onSlow` and then killed. */
 export async function stopNodes(
   directory: string,
   limitMs: number,

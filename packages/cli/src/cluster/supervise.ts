@@ -12,19 +12,15 @@ import type { StartedCluster } from "./start.js";
 const LOOK_EVERY_MS = 300;
 const LISTEN_TIMEOUT_MS = 500;
 
-/**
- * The reason why `watchNodes` returned: a signal, a `raftkv cluster stop` from another process, or a cluster file that
- * is missing or damaged (`lost`). `nodes` is the last known list of nodes.
- */
+/** Why `watchNodes` returned: a signal, `raftkv cluster stop`, or a missing or damaged cluster file ("lost"). */
 export interface WatchEnd {
   readonly why: "signal" | "stopped" | "lost";
   readonly nodes: readonly ClusterNode[];
 }
 
 /**
- * Polls the nodes of a cluster and reports each node that exits or comes back. It never restarts a node, and it keeps
- * polling when all nodes are down, because `start-node` may bring them back.
- * @param known the nodes that have already been reported as down.
+ * Polls the nodes and reports each one that exits or comes back, without restarting any. Polling continues when all
+ * nodes are down, because `start-node` may bring them back. `known` lists the nodes already reported as down.
  */
 export async function watchNodes(
   { directory, state: first, started, tls }: StartedCluster,
@@ -91,10 +87,7 @@ export interface StopSignal {
   close(): void;
 }
 
-/**
- * Only the first signal counts. Ctrl-C reaches both this process and npm, and npm forwards it, so one key press can
- * arrive as two or three signals.
- */
+/** Only the first signal counts, because npm forwards Ctrl-C, so one key press can arrive as two or three signals. */
 export function listenForStop(): StopSignal {
   const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   const controller = new AbortController();

@@ -37,7 +37,7 @@ async function members(
   return rows;
 }
 
-/** Prints the reason for each member that failed. @throws {CliError} UNAVAILABLE if any did. */
+/** Prints the reason for each member that failed, and throws UNAVAILABLE if there was any. */
 function requireAllSucceeded(
   context: Context,
   argv: ClusterOptions,

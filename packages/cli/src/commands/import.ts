@@ -33,7 +33,6 @@ interface ImportArguments extends ClusterOptions, FromEtcdArguments {
 const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
-/** @throws {CliError} BAD_INPUT if the file is missing, cannot be opened, or is a directory. */
 function inputOf(context: Context, argv: ImportArguments): Readable {
   const file = unescapeText(argv.file);
   if (file === "-") return dataInput(argv, context);
@@ -54,11 +53,7 @@ interface Target {
   readonly putOf: (entry: ExportEntry) => Operation;
 }
 
-/**
- * Imports all entries and returns the number of keys.
- * @throws {CliError} BAD_INPUT if a line is invalid or the export is truncated. All earlier lines have been imported by
- * then, regardless of the batch size.
- */
+/** Imports all entries and returns the number of keys. Before it throws BAD_INPUT, it imports all earlier lines. */
 async function putAll(
   reader: ExportReader,
   input: Readable,
@@ -80,7 +75,7 @@ async function putAll(
         progress.at(reader.count, reader.total);
       }
     }
-    // The last stream of a truncated export gets no fence, which could block a repeated import.
+    // In a truncated export, the last stream's fence is not set, because the fence could block a second import.
     await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

@@ -63,7 +63,6 @@ async function change(
   return EXIT.done;
 }
 
-/** @throws {CliError} USAGE if the address is malformed or a wildcard. */
 function peerAddress(typed: string): string {
   const address = normalAddress(unescapeText(typed));
   if (address !== null && !isWildcard(address)) return address;
@@ -88,7 +87,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
   const vote = (members: readonly MemberInfo[]): string => {
     if (learner) return "it stays a learner until it is promoted";
     const missing = witness ? missingDataVoters(members) : 0;
-    // A witness waits for enough data voters, so that witnesses alone can never form a majority.
+    // A witness gets its vote only once enough voters hold data, so that witnesses alone can never form a majority.
     return missing === 0
       ? "it votes as soon as it is caught up"
       : `it votes once ${missing} more ${missing === 1 ? "member with data does" : "members with data do"}`;

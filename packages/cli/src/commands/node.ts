@@ -82,7 +82,7 @@ function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   return raw;
 }
 
-/** Implements `--check`. Every failure exits as a configuration error, unless it may be temporary. */
+/** Implements `--check`. A failure gets the exit code of a configuration error, unless it may be temporary. */
 async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   const { checkStart } = await import("@raftkv/node");
   let report: StartReport;

@@ -27,15 +27,15 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     term,
     commitIndex,
     appliedIndex,
-    // Under load the node is ahead of its hash, so the table shows the revision that was hashed.
+    // Under load the node's revision has moved on since the hash, so the table shows the revision that was hashed.
     hashRevision ?? revision,
     hash?.slice(0, HASH_DIGITS),
   ];
 }
 
 /**
- * Prints the table. The store's sync mode appears only if a node uses `sync`, because the default `nosync` wrongly
- * suggests that writes are not durable. The log is always synced.
+ * The sync mode is shown only if a node uses `sync`. Showing the default, `nosync`, would wrongly suggest that writes
+ * are not durable, although the log is always synced.
  */
 function sayRows(context: Context, rows: readonly NodeRow[]): Promise<void> {
   if (!rows.some(({ status }) => status?.fsmSyncMode === "sync"))

@@ -12,7 +12,7 @@ import { PasswordSource } from "./password-source.js";
 import { findTls, inOptions } from "./tls.js";
 import type { TlsArguments } from "./tls.js";
 
-/** The largest frame size that a node can be configured for, so that the command is never the limit. */
+/** The largest frame size that a node can be configured for, so that the command accepts any node's frames. */
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;
 
 /** The options of every command that talks to a cluster (see commands/options.ts). */
@@ -22,8 +22,8 @@ export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginAr
 }
 
 /**
- * Connects a client, runs `body` and closes the client. `body` gets the time that remains of `--timeout`.
- * @throws {CliError} the client's error, reworded in terms of command-line options and with a hint if one applies.
+ * Connects a client, runs `body` with the time that remains of `--timeout`, and closes the client. Client errors are
+ * reworded in terms of command-line options.
  */
 export async function withClient<T>(
   context: Context,
@@ -47,7 +47,7 @@ export async function withClient<T>(
     timeoutMs,
     clientName: "raftkv-cli",
     maxFrameBytes: FRAME_BYTES_MAX,
-    // The id protects another cluster that may be using the ports while the local cluster is stopped.
+    // The id keeps the command away from another cluster that has taken over the ports of a stopped local cluster.
     ...(clusterId === null ? {} : { clusterId }),
     // The files are reread for each connection, because a lock may be held past a certificate's expiry.
     ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),

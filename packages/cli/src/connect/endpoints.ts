@@ -15,7 +15,6 @@ export interface Endpoint {
   readonly isWanted: boolean;
 }
 
-/** @throws {CliError} USAGE if the list is empty or an address is malformed. */
 export function parseEndpoints(setting: string, text: string): readonly Endpoint[] {
   // This check comes first because the error below echoes the text, which may contain a password.
   if (text.includes("@"))
@@ -51,11 +50,7 @@ export interface ClusterIdArgument {
   readonly clusterId?: string | undefined;
 }
 
-/**
- * Returns the id from --cluster-id or RAFTKV_CLUSTER_ID, or null. Surrounding quotes, as left by `jq` or an env file,
- * are removed.
- * @throws {CliError} USAGE if the option is empty, which usually means an unset shell variable.
- */
+/** Returns the id from --cluster-id or RAFTKV_CLUSTER_ID, without any quotes left by `jq` or an env file, or null. */
 export function namedCluster(
   { clusterId }: ClusterIdArgument,
   env: Readonly<Record<string, string | undefined>>,
@@ -74,7 +69,7 @@ export function wantedCluster(...from: Parameters<typeof localCluster>): string 
   return directory === null || state === null ? null : clusterIdIn(directory, state);
 }
 
-/** Returns advice if all nodes of the local cluster are down, else null. */
+/** Returns advice if all nodes of the local cluster are down, and null otherwise. */
 export function stoppedHint(...from: Parameters<typeof localCluster>): string | null {
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
@@ -84,10 +79,7 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   return `no node of the cluster in ${directory} is running: \`raftkv cluster start${dir}\` resumes it`;
 }
 
-/**
- * Returns the endpoints from --endpoints, RAFTKV_ENDPOINTS or the nearest `.raftkv`, in that order of preference.
- * @throws {CliError} USAGE if an address is malformed, or NO_ENDPOINTS if no source has any.
- */
+/** Returns the endpoints from --endpoints, RAFTKV_ENDPOINTS or the nearest `.raftkv`, in that order of preference. */
 export function findEndpoints(
   option: string | undefined,
   env: Readonly<Record<string, string | undefined>>,

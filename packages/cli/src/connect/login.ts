@@ -43,10 +43,7 @@ export async function latestLogin(argv: LoginArguments, context: Context): Promi
   return login;
 }
 
-/**
- * Waits for the password file to change after a previously valid password was rejected.
- * @returns false if there is no password file, or if it does not change in time.
- */
+/** Waits for the password file to change after a rejection. Returns false if there is no file or time runs out. */
 export async function awaitNewPassword(
   argv: LoginArguments,
   context: Context,

@@ -22,7 +22,6 @@ export class PasswordSource {
     this.#given = first;
   }
 
-  /** The login options to pass to `connect`. */
   get options(): { readonly user: string; readonly password: () => Promise<string> } {
     return { user: this.#given.user, password: () => this.#password() };
   }
@@ -44,7 +43,7 @@ export class PasswordSource {
   async #renew(): Promise<void> {
     const latest = async (): Promise<Login> => (await latestLogin(this.#argv, this.#context)) ?? this.#given;
     const isSame = (await latest()).password === this.#given.password;
-    // The client also asks when its login ticket has expired, so test whether the password is really rejected.
+    // The client also asks for the password when its ticket has expired, so check that it was really rejected.
     if (isSame && (await this.#isRefused())) {
       const isRenewed = await awaitNewPassword(this.#argv, this.#context, this.#given, this.#closed.signal);
       if (!isRenewed) this.#logIn = null;

@@ -6,7 +6,6 @@ const HAS_PORT = /:\d+\/?(?:,|$)/;
 /**
  * Rejects an endpoint list that the shell split at a space next to a comma. The rest of the list would be parsed as a
  * key, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
- * @throws {CliError} USAGE.
  */
 export function refuseSplitEndpoints(args: readonly string[]): void {
   for (const [index, arg] of args.entries()) {

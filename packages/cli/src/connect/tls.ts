@@ -95,7 +95,6 @@ function pemOf(
   }
 }
 
-/** The signature of `request` in node:http. */
 type StartRequest = (options: RequestOptions, answered: (response: IncomingMessage) => void) => ClientRequest;
 
 /** Returns the HTTP or HTTPS request function. @throws {CliError} USAGE if the PEM files are invalid or mismatched. */

@@ -3,7 +3,7 @@ import { isRefusal, naming, quoted } from "./naming.js";
 
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
-/** The cluster raises these errors for a whole transaction, regardless of which branch would run. */
+/** The cluster raises these errors even for a branch that does not run, so a dry run can reproduce them. */
 const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
 /** A put or a delete to import. */
@@ -22,8 +22,8 @@ export interface KeyBatchesOptions extends Pick<AppenderOptions, "pipelineSize" 
 }
 
 /**
- * Batches changes into transactions and writes them in order, exactly once, even across leader changes. The object is
- * unusable after a failure. The error names the offending key if possible, and otherwise the batch's keys.
+ * Batches changes into transactions and writes them in order, exactly once, even across leader changes. The first
+ * failure is final. Its error names the offending key if possible, and otherwise the keys of the failed batch.
  */
 export class KeyBatches {
   /** The number of transactions started so far. Each creates at most one revision. */

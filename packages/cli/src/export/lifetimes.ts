@@ -6,8 +6,8 @@ type Remaining = ReadonlyMap<string, number>;
 
 /**
  * The remaining lifetimes of the keys in an export. The cluster reports only current lifetimes, so they are listed both
- * before and after the export's revision is chosen. Otherwise a key that expires in between would be exported as
- * permanent.
+ * before and after the export's revision is chosen. With only the second listing, a key that expired just after that
+ * revision would be exported as permanent.
  */
 export class Lifetimes {
   readonly revision: number;
@@ -55,7 +55,8 @@ export class Lifetimes {
     const name = nameOf(key);
     const before = this.#before.get(name) ?? 0;
     if (modRevision <= this.#revisionBefore) return before;
-    // The key changed between the listings. If the second listing lacks it, it expired or was rewritten without a TTL.
+    // The key was written after the first listing began. If the second listing lacks the key, then it has either
+    // expired, which needs a lifetime of at most `#tookMs`, or been rewritten without a TTL.
     return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
   }
 }

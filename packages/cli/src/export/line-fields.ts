@@ -50,7 +50,6 @@ export function fieldsOf(text: string, number: number): Fields {
   return fields as Fields;
 }
 
-/** Reads a non-negative integer field, or returns null if the field is missing. */
 export function countIn(fields: Fields, name: string, number: number): number | null {
   const value = fields[name] ?? null;
   if (value === null || (typeof value === "number" && Number.isSafeInteger(value) && value >= 0))

@@ -7,9 +7,8 @@ import type { RecordLine, StreamLine } from "./stream-lines.js";
 const PIPELINE_SIZE = 4;
 
 /**
- * Imports one stream with its sequence numbers and timestamps. If the stream exists and its records match the export,
- * the import continues where it ends, so an import can be repeated. A stream with different records is an error,
- * because records cannot be overwritten.
+ * Imports one stream with its sequence numbers and timestamps. If the stream exists and matches the export, only the
+ * missing records are appended, so an import can be repeated. A stream with different records is an error.
  */
 export class StreamImport {
   readonly #stream: Stream;
@@ -27,7 +26,6 @@ export class StreamImport {
     this.#found = found;
   }
 
-  /** @throws {CliError} STREAM_EXISTS. */
   static async begin(client: Client, line: StreamLine): Promise<StreamImport> {
     const stream = client.stream(line.name);
     const found = await withStreamName(line, stream.create({ startSeq: line.first }));
@@ -68,7 +66,9 @@ export class StreamImport {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Applies the settings and the fence last, because they could reject the records or delete the empty stream. */
+  /**
+   * Applies the settings and the fence last. If set earlier, they could reject the records or delete the empty stream.
+   */
   async end(): Promise<void> {
     if (this.#writer === null) await withStreamName(this.#line, this.#checkSkipped());
     await this.flush();
@@ -91,7 +91,6 @@ export class StreamImport {
   }
 }
 
-/** Adds the stream's name to any error from the cluster. */
 function withStreamName<T>({ name }: StreamLine, request: Promise<T>): Promise<T> {
   return request.catch((error: unknown) => {
     throw isRefusal(error) ? naming(`the stream ${quoted(name)}`, error) : error;

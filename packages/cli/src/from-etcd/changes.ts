@@ -18,10 +18,7 @@ export class Changes {
     this.#source = source;
   }
 
-  /**
-   * Returns the next response, or null if none arrives within `waitMs` or the watch fails.
-   * @param revision the start revision, used if the watch has to be opened.
-   */
+  /** Returns the next response, or null after `waitMs` or a failure. A new watch starts at `revision`. */
   async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
     const stream = this.#stream ?? (await this.#open(revision));
     if (this.#pending === null) {

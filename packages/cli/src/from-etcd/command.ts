@@ -135,7 +135,7 @@ async function checkSides(
   });
   if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
   if (keys === 0) return;
-  // Stream chunks cannot be deleted as keys, so the copy would fail after compacting history and deleting other keys.
+  // Reject streams now. Their chunks cannot be deleted as keys, so the copy would fail after it had changed data.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
@@ -180,7 +180,7 @@ async function sourceTls({ cwd, env }: Context, argv: Arguments): Promise<LinkOp
   const others = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
   try {
     const tls = findTls(files, { cwd, env: others });
-    // This call throws if the certificate and the key do not match.
+    // This call is made only to check that the certificate and the key match.
     await requestOver(tls);
     return () => latestTls(files, { cwd, env: others }, tls);
   } catch (error) {

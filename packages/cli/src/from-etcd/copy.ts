@@ -13,8 +13,7 @@ export interface Sides {
 
 /**
  * Makes the target's keys equal to etcd's keys at `revision`. Keys that already match and have no lease are skipped, so
- * a repeated copy writes less.
- * @param onKey receives the number of keys read from etcd so far.
+ * a repeated copy writes less. `onKey` receives the number of keys read so far.
  */
 export async function copyAt(revision: number, sides: Sides, onKey: (keys: number) => void): Promise<void> {
   const { source, target, writer } = sides;

@@ -9,7 +9,7 @@ const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 const RENEW_EVERY_MS = 200;
 const RENEWAL_MS_MAX = 10_000;
-/** The TTL for a lease that expired after the copied revision, since etcd then cannot report its TTL. */
+/** The TTL for a lease that has expired in etcd since the copied revision, and whose real TTL is therefore unknown. */
 const ENDED_TTL_SECONDS = 5;
 
 interface Copied {
@@ -49,7 +49,6 @@ export class Leases {
     return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
   }
 
-  /** Grants the lease in the target, unless it has already been copied. */
   async copy(ID: Id): Promise<void> {
     if (ID === 0 || this.#copies.has(ID)) return;
     const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
@@ -78,9 +77,7 @@ export class Leases {
     for (const copied of missing) copied.endedBy = revision;
   }
 
-  /**
-   * Revokes the copies of leases that had ended by `revision`. The target must have all changes up to that revision.
-   */
+  /** Revokes the copies of leases that had ended by `revision`. The target must already have reached that revision. */
   async revokeEnded(revision: number): Promise<void> {
     const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
     await forEach(ended, async ([ID]) => {
@@ -100,7 +97,9 @@ export class Leases {
     this.#closed.abort();
   }
 
-  /** Lists etcd's leases. A user restricted to a prefix may not list them, so `compare` then checks each copy. */
+  /**
+   * Lists etcd's leases. If the user lacks the permission, the list is empty and `compare` checks each copy instead.
+   */
   async #listed(): Promise<Id[]> {
     try {
       return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);

@@ -82,11 +82,7 @@ export class Link {
     return header?.revision ?? 0;
   }
 
-  /**
-   * Runs `act`, and retries it after transient failures.
-   * @throws {StatusError} if the server rejects the request.
-   * @throws {CliError} UNAVAILABLE if the retry time runs out.
-   */
+  /** Runs `act` and retries transient failures. Throws UNAVAILABLE when time runs out, or the server's StatusError. */
   async attempt<T>(
     act: (client: GrpcClient, options: CallOptions) => Promise<T>,
     limitMs = CALL_MS,
@@ -165,7 +161,6 @@ export class Link {
   }
 }
 
-/** Checks whether `error` is an etcd error whose message ends with `text`. */
 export function isEtcdError(error: unknown, text: string): boolean {
   return error instanceof StatusError && error.message.endsWith(text);
 }

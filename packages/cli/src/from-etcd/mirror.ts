@@ -19,7 +19,7 @@ export const RETRY_FOR_MS = 60_000;
 const LOOK_EVERY_MS = 1_000;
 /** During the final catch-up, a full copy is made if the watch delivers nothing for this long. */
 const SILENCE_MS = 5_000;
-/** The interval is long because etcd reads the whole prefix to check that it is unchanged. */
+/** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
 const COMPACTED = "etcd has compacted revisions that were not copied yet";
 const LOST_LEASE = "the copy of a lease has expired";
@@ -118,7 +118,7 @@ export class Mirror {
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
     await this.#compactBeyond(await source.revision());
-    // In this order an expired lease is detected either now, or by its extra revision at the next poll.
+    // The revision is noted before renewing. A lease that expires later then shows up as an extra revision in `#poll`.
     await this.#noteTarget();
     await this.#others?.begin();
     await this.#renewLeases();
@@ -202,9 +202,9 @@ export class Mirror {
   }
 
   /**
-   * Skips revisions that changed nothing under the prefix, which the watch does not report. Progress notifications
-   * cannot be used, because older etcd versions send them ahead of events. Instead, both sides are equal if no key was
-   * modified and the key counts match.
+   * Advances `revision` past revisions that changed nothing under the prefix, since the watch does not report those.
+   * Both sides are equal if no key was put and the key counts match. Progress notifications would be simpler, but older
+   * etcd versions send them ahead of events.
    */
   async #skipTo(latest: number): Promise<void> {
     const { prefix, source, target } = this.#options;
@@ -217,7 +217,8 @@ export class Mirror {
   }
 
   /**
-   * Stops if clients already write to the target. Their etcd leases expire, and copying that would delete their keys.
+   * Throws if clients have switched to the target. Their leases in etcd will expire, and mirroring those expiries would
+   * delete keys that the clients still use.
    */
   async #refuseOtherWriters(): Promise<void> {
     const before = this.#seen;
@@ -240,14 +241,14 @@ export class Mirror {
     if (this.#leases.hasLost) throw new MustCopy(LOST_LEASE);
   }
 
-  /** Keeps the target compacted beyond every revision that an etcd client may remember, so that the client rereads. */
+  /** Compacts the target past every revision of etcd, so that a client with an old revision is forced to reread. */
   async #compactBeyond(latest: number): Promise<void> {
     const { bumpRevision, client } = this.#options;
     const enough = Math.floor(latest + 1 + bumpRevision / 2);
     if (this.#floor > enough) return;
     // Skipping an unnecessary compaction preserves the history of prefixes that were imported earlier.
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
-    // The floor is 2 above, because a client resumes its watch at revision + 1, and a watch at the floor succeeds.
+    // Add 2, because a client resumes its watch at `latest` + 1, and only a watch below the floor fails.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#noteTarget();

@@ -41,8 +41,7 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
 }
 
 /**
- * Returns the prefix, or null for all keys. An empty prefix is rejected: it may come from an unset shell variable, and
- * `--replace` would then delete everything.
+ * Rejects an empty prefix, which may come from an unset shell variable and would make `--replace` delete everything.
  */
 export function prefixOf({ fromPrefix }: FromEtcdArguments): Buffer | null {
   if (fromPrefix === "") throw usageError("--from-prefix is empty: leave it out to copy all keys");

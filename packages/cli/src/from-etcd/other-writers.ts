@@ -1,9 +1,6 @@
 import type { Client, Watch } from "@raftkv/client";
 
-/**
- * Detects writes under a prefix that the import did not make. It needs a watch, because writes outside the prefix also
- * advance the cluster's revision.
- */
+/** Detects other clients' writes under a prefix. It needs a watch, since writes elsewhere also advance the revision. */
 export class OtherWriters {
   readonly #client: Client;
   readonly #prefix: Uint8Array;

@@ -5,12 +5,7 @@ import { usageError } from "../errors.js";
 
 type World = Pick<Context, "cwd" | "env">;
 
-/**
- * Resolves a directory argument to an absolute path.
- * @throws {CliError} USAGE if the argument contains a suspicious character, or is empty. An unset `"$DIR"` must not
- * mean the working directory.
- * @throws {DataDirectoryError} NOT_MOUNTED.
- */
+/** Resolves a directory argument. An empty one is rejected, so an unset `"$DIR"` never means the working directory. */
 export function directoryArgument(world: World, name: string, shielded: string): string {
   const path = asUsage(() => directoryPath({ setting: name, text: unescapeText(shielded) }, world));
   demandMounted(path);

@@ -18,10 +18,7 @@ function millisecondsOf(text: string, units: Readonly<Record<string, number>>): 
   return length === text.length ? Math.round(sumMs) : Number.NaN;
 }
 
-/**
- * Parses a duration from 1 ms to 24 days, such as `500ms`, `5s`, `1.5m` or `1h30m`, into milliseconds.
- * @throws {CliError} USAGE.
- */
+/** Parses a duration from 1 ms to 24 days, such as `500ms`, `5s`, `1.5m` or `1h30m`, into milliseconds. */
 export function parseDuration(option: string, shielded: string): number {
   const text = unescapeText(shielded);
   const value = millisecondsOf(text.trim(), UNIT_MS);

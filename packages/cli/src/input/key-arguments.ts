@@ -39,7 +39,6 @@ function rangeOf(
   return { start, end: endBytes };
 }
 
-/** Returns the selected key or range. @throws {CliError} USAGE. */
 export function keysOf(given: KeyArguments): Uint8Array | Range<Uint8Array> {
   const key = argumentBytes("KEY", given.key, given.keyEncoding);
   return rangeOf(given, key) ?? key;

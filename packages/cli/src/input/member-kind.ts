@@ -1,9 +1,6 @@
 import type { MemberInfo } from "@raftkv/client";
 
-/**
- * Returns how many more data voters are needed before a witness may vote. Witnesses must be fewer than half of the
- * voters (R24).
- */
+/** Returns how many more data voters a new witness needs, since witnesses must be under half of the voters (R24). */
 export function missingDataVoters(members: readonly MemberInfo[]): number {
   const voters = members.filter(({ role }) => role === "voter");
   const witnesses = voters.filter(({ witness }) => witness).length;

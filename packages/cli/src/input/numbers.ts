@@ -10,7 +10,6 @@ export function wholeNumber(option: string, shielded: string, min = 0): number {
   throw usageError(`${option} is "${text}", but must be ${allowed}`);
 }
 
-/** Formats a count with its noun, as in `1 key` or `2 keys`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

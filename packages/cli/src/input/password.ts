@@ -40,11 +40,7 @@ export async function readPassword(context: Context, setting: string, path: stri
   return password;
 }
 
-/**
- * Prompts for a password on the terminal, without echo.
- * @param instead the option to suggest if there is no terminal.
- * @throws {CliError} USAGE.
- */
+/** Prompts for a password without echo. If there is no terminal, the error suggests the option `instead`. */
 export async function askPassword(context: Context, question: string, instead: string): Promise<string> {
   const terminal = await openTerminal(context);
   if (terminal === null) throw usageError(`there is no terminal to ask for a password: give ${instead}`);

@@ -7,10 +7,7 @@ function endOfString(json: string, start: number): number {
   }
 }
 
-/**
- * Returns a field name that occurs twice in one object, or null. `JSON.parse` silently keeps the last value.
- * @param json must be valid JSON.
- */
+/** Returns a field name that occurs twice in one object of valid JSON, or null. `JSON.parse` would not notice it. */
 export function repeatedField(json: string): string | null {
   const objects: Set<string>[] = [];
   let lastString = "";

@@ -7,8 +7,8 @@ import { EXIT } from "../exit-codes.js";
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Returns standard input as a stream. If it is a directory or a block device, the stream fails. Node.js would supply an
- * empty stream, and the command would store an empty value.
+ * Returns standard input. For a directory or block device, Node.js would supply an empty stream and the command would
+ * store an empty value, so a failing stream is returned instead.
  */
 export function standardInput(): Readable {
   // `bigint` avoids a bug in Node.js 20 and 22: a plain fstat of a pipe overwrites a buffer that the module loader
@@ -27,10 +27,7 @@ function failing(why: string): Readable {
   });
 }
 
-/**
- * Reads the whole input as one value.
- * @throws {CliError} BAD_INPUT if reading fails, or TOO_LARGE if the input exceeds `bytesMax`.
- */
+/** Reads the whole input as one value. Throws BAD_INPUT if reading fails, and TOO_LARGE above `bytesMax`. */
 export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_MAX): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;

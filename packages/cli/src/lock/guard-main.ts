@@ -1,6 +1,6 @@
-// The guard process stops the command that `raftkv lock` runs (the "work") when the lock is not being renewed. `raftkv
-// lock` sends orders on standard input and kills the guard when the work is done. The guard acts if its input closes or
-// the deadline of the last order passes.
+// The guard process stops the "work", the command that `raftkv lock` runs, if the lock is no longer being renewed. It
+// receives orders from raftkv on standard input, and acts when that input closes or the last order's deadline passes.
+// Normally raftkv kills the guard when the work is done.
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -34,7 +34,7 @@ async function pause(ms: number): Promise<void> {
 async function abandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
-    // Once raftkv has sent SIGTERM, it also sends SIGKILL itself, as long as it is alive.
+    // If raftkv has sent SIGTERM and is still alive, it will send SIGKILL itself, so the deadline is ignored.
     if (order !== null && !order.sentSigterm && machineMs() >= order.untilMs) break;
     await pause(LOOK_MS);
   }
@@ -59,7 +59,7 @@ async function guard(): Promise<void> {
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
     if (work.isOver()) return;
-    // After Ctrl-Z the work is paused and harmless. When it resumes, raftkv gets a moment to handle the loss itself.
+    // After Ctrl-Z the work is paused and harmless. When it resumes, raftkv gets a moment to notice the lost lock.
     const isStopped = work.isStopped();
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;

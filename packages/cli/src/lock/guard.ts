@@ -20,8 +20,8 @@ export function machineMs(): number {
 }
 
 /**
- * The guard inherits our standard error on this descriptor. On descriptor 2, Node.js would make a pipe non-blocking.
- * The command shares that pipe, and its writes would then fail whenever the pipe is full.
+ * The descriptor on which the guard inherits our standard error. If the guard got a pipe as descriptor 2, Node.js would
+ * make it non-blocking. The command shares that pipe, and its writes would then fail whenever the pipe is full.
  */
 export const MESSAGES_FD = 3;
 

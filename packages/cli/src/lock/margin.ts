@@ -4,7 +4,6 @@ import { wholeNumber } from "../input/numbers.js";
 /** This duplicates the client's limit, so that checking the command line does not load the client. */
 const MARGIN_PERCENT_MAX = 50;
 
-/** Defines the `--margin` option of `lock` and `elect`. */
 export function marginOption(what: string) {
   return {
     type: "string",

@@ -13,7 +13,7 @@ export interface ProcessRow {
   readonly state: "running" | "stopped" | "ended";
 }
 
-/** The listing is repeated at most this often, because a busy machine has new processes every time. */
+/** The maximum number of passes over /proc, since a busy machine has new processes in every pass. */
 const LISTINGS_MAX = 8;
 
 function stateOf(letter: string): ProcessRow["state"] {
@@ -85,7 +85,6 @@ export function tableFromPs(): ProcessRow[] {
     });
 }
 
-/** Lists all processes that are visible to this process. */
 export function processTable(): ProcessRow[] {
   return rowFromProc(process.pid) === null ? tableFromPs() : tableFromProc();
 }

@@ -148,7 +148,7 @@ class Holding {
     }
   }
 
-  /** Sends the guard a new deadline several times per margin, so that it learns of every renewal before it acts. */
+  /** Sends the guard the current deadline several times per margin, so that the guard never misses a renewal. */
   #keepOrdering(plan: WorkPlan): void {
     // The remaining time is at most the lease's TTL, so this value never exceeds the real margin.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
@@ -187,9 +187,8 @@ class Holding {
 }
 
 /**
- * Runs the command and waits for it and all of its descendants. Returns the command's exit code, or 128 plus the number
- * of the signal that killed it. If the lock is lost, all of the processes get SIGTERM, and SIGKILL after the grace
- * period.
+ * Runs the command and waits for it and its descendants. Returns its exit code, or 128 plus the number of the signal
+ * that killed it. If the lock is lost, all the processes get SIGTERM, and SIGKILL after the grace period.
  */
 export async function runHolding(
   lock: Lock,

@@ -7,9 +7,9 @@ import type { Readable, Writable } from "node:stream";
 const ANSWER_MS = 1_000;
 
 /**
- * Checks for a controlling terminal, which ssh, sudo and psql use for prompts even when input is redirected. The
- * command must then stay in our process group: Node.js can create a group only with a new session, which has no
- * terminal.
+ * Checks for a controlling terminal, which ssh, sudo and psql use for prompts even when input is redirected. To keep
+ * the terminal, the command must stay in our process group, because Node.js creates a new group only by starting a new
+ * session.
  */
 export function hasTerminal(): boolean {
   try {

@@ -46,7 +46,7 @@ function exists(target: number): boolean {
 export class Work {
   readonly identity: WorkIdentity;
   readonly #onRefused: (pid: number, error: Error) => void;
-  /** The processes found by the last scan. This list is how an orphaned process is still recognized. */
+  /** The processes found by the last scan. Remembering them lets the next scan recognize orphans. */
   #members: readonly ProcessRow[] = [];
   /** Once true, this stays true, because the command's pid may then be reused. */
   #isOver = false;
@@ -104,8 +104,7 @@ export class Work {
       this.#isOver = table.length === 0 ? !exists(pid) : this.#members.length === 0;
       return;
     }
-    // A pid is not reused while a session has it as its id, so a new process with that pid proves that the work is
-    // over.
+    // The kernel does not reuse a session's id as a pid. If the pid is reused, the command's session has ended.
     const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
     const inSession = isReused ? [] : table.filter(({ session }) => session === pid);
     this.#members = inSession.filter(({ state }) => state !== "ended");
@@ -114,7 +113,7 @@ export class Work {
     this.#isOver = this.#members.length === 0 && !isHidden;
   }
 
-  /** Lists parents before their children. A script that was signalled after its child would run its next line. */
+  /** Lists parents first, because a script would run its next line if its child were signalled before it. */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
     const known = new Map([...this.#members, this.identity].map(({ pid, started }) => [pid, started]));

@@ -8,10 +8,7 @@ interface Example {
 /** A placeholder that marks the position of the examples in the help text. */
 const PLACE = "\u{e000}";
 
-/**
- * Formats the examples of a help text. yargs would wrap long commands, so this class prints each command on one line,
- * ready to paste.
- */
+/** Prints each example of a help text on one line, ready to paste. yargs itself would wrap long commands. */
 export class Examples {
   readonly #examples: Example[] = [];
 

@@ -104,8 +104,7 @@ async function askNode(address: string, question: Question): Promise<Probe<NodeS
 }
 
 /**
- * Probes every endpoint, and then every other member that they list, so one endpoint is enough to see the whole
- * cluster. With `hash`, each node reads its whole store.
+ * Probes every endpoint and then the other members that those nodes list, so one endpoint reveals the whole cluster.
  */
 export async function readNodeRows(
   endpoints: readonly Endpoint[],
@@ -129,11 +128,7 @@ export function requireAccess(
       throw new CliError(denial, EXIT.refused, withLoginHint(denial, reason ?? denial));
 }
 
-/**
- * Checks that all nodes belong to one cluster, since comparing nodes of different clusters is meaningless.
- * @param wanted the cluster id that the user gave, if any.
- * @throws {CliError} MIXED_CLUSTERS, or WRONG_CLUSTER if a node is not in the wanted cluster.
- */
+/** Throws MIXED_CLUSTERS if the nodes belong to several clusters, or WRONG_CLUSTER if any is not in `wanted`. */
 export function requireOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
   const clusters = new Map<string, string[]>();
   for (const { endpoint, name, status } of rows) {
@@ -152,9 +147,8 @@ export function requireOneCluster(rows: readonly NodeRow[], wanted: string | nul
 }
 
 /**
- * Orders the endpoints for a command that uses the first one that answers. Endpoints known to belong to a cluster other
- * than `wanted` go last.
- * @throws {CliError} MIXED_CLUSTERS if `wanted` is null and the endpoints belong to several clusters.
+ * Moves the endpoints of clusters other than `wanted` to the end, for a command that uses the first one that answers.
+ * If `wanted` is null and there are several clusters, it throws MIXED_CLUSTERS.
  */
 export async function endpointsOfOneCluster(
   endpoints: readonly Endpoint[],

@@ -27,7 +27,6 @@ export class ProgressBar {
     const err = this.#err;
     if (this.#bar === null) {
       if (total < this.#options.shownFrom || err?.isTTY !== true) return;
-      // The library is loaded lazily, because most runs never show a bar.
       const { Presets, SingleBar } = require("cli-progress") as typeof CliProgress;
       this.#bar = new SingleBar(
         { format: this.#options.format(total), stream: err, clearOnComplete: true },

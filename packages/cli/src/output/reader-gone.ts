@@ -28,9 +28,9 @@ interface TcpBinding {
 }
 
 /**
- * Detects that the pipe has lost its reader. That requires poll(2), which Node.js offers only as part of reading. Its
- * pipe handles cannot read a write-only descriptor, but its TCP handles accept any descriptor. If this trick fails, the
- * next write still ends the process.
+ * Detects that the pipe has lost its reader. This needs poll(2), which Node.js calls only while reading. A pipe handle
+ * refuses to read a write-only descriptor, so a TCP handle, which accepts any descriptor, is used instead. If this
+ * trick fails, the next write still ends the process.
  */
 function watchPipe(): void {
   try {

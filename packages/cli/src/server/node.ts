@@ -1,16 +1,16 @@
-// This module is `raftkv/node`. It names the protocols that a node serves beside the native one.
+// This module is `raftkv/node`. It adds etcd's API to the protocols that a node serves.
 import { etcdApi } from "@raftkv/etcd";
 import * as plain from "@raftkv/node";
 import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptions } from "@raftkv/node";
 
 export * from "@raftkv/node";
 
-/** In 0.2.0 a `lendTo` took the place of etcd's API, and it still does. */
+/** Passing `lendTo` disables etcd's API, for compatibility with 0.2.0. */
 function withProtocols(parts: NodeParts): NodeParts {
   return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
 }
 
-/** Runs a node as the only job of this process, until a signal or a failure ends it. */
+/** Runs a node as the only job of this process, until a signal or a failure stops the process. */
 export function runNode(options: NodeOptions, parts: NodeParts = {}): Promise<never> {
   return plain.runNode(options, withProtocols(parts));
 }

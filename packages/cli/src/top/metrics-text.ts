@@ -29,7 +29,6 @@ export class MetricsText {
     }
   }
 
-  /** Returns the metric's first sample, or null if the metric is missing. */
   value(name: string): number | null {
     return this.#samples.get(name)?.[0]?.value ?? null;
   }

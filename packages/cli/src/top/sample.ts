@@ -49,7 +49,6 @@ export class Sampler {
     this.#tls = tls;
   }
 
-  /** Replaces the credentials for later samples. */
   renew(tls: Tls | null, login: Login | null): void {
     this.#tls = tls;
     this.#login = login;

@@ -15,7 +15,6 @@ export const newPasswordOption = textOption(
   "prompt",
 );
 
-/** Adds the cluster options and a NAME argument for a user or a role. */
 export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
   return clusterOptions(parser).positional("name", {
     type: "string",

@@ -49,7 +49,7 @@ async function sayServing(
   for (const line of steps) say(context, line);
 }
 
-/** The etcdctl example is separate from the commands to paste, because etcdctl may not be installed. */
+/** This line is printed apart from the commands that the user can paste, because etcdctl may not be installed. */
 function etcdctlLine(nodes: readonly { client: string; running: boolean }[], hasTls: boolean): string {
   const endpoints = nodes
     .filter(({ running }) => running)

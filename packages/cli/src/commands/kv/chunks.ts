@@ -36,7 +36,7 @@ function overlap(one: Span, other: Span): Span | null {
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }
 
-/** Returns `otherwise` if the cluster is too old to support the request, as with streams or key TTLs. */
+/** Returns `otherwise` if the cluster is too old to support the request. */
 export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
   try {
     return await work;

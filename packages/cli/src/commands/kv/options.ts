@@ -30,7 +30,6 @@ export function readOptions<T>(parser: Argv<T>) {
   } as const);
 }
 
-/** Adds KEY [END], --prefix, --from-key, the encodings and the cluster options. */
 export function rangeOptions<T>(parser: Argv<T>, limit?: string) {
   return encodingOptions(
     clusterOptions(keyRangeOptions(parser.positional("key", KEY).positional("end", END)), limit),

@@ -42,7 +42,7 @@ function eventLine({ key, kv, previous, revision }: Event, argv: WatchArguments)
   return lineOf("put", String(revision), shownKey, encodedBytes(kv.value, valueEncoding), ...before);
 }
 
-/** Returns a predicate for events on stream chunks. It checks the value, since an old key may look like a chunk. */
+/** Returns a test for events on stream chunks. It checks the value too, since an ordinary key may look like a chunk. */
 async function chunkTest(client: Client): Promise<(event: Event) => Promise<boolean>> {
   const { recordsOfKey, streamOfKey } = await import("@raftkv/client");
   let lastStream: Uint8Array = new Uint8Array(0);

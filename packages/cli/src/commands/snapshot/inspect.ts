@@ -12,7 +12,6 @@ import { Progress } from "../../output/progress-lines.js";
 const MIB = 1024 * 1024;
 const SHOWN_FROM_BYTES = 64 * MIB;
 
-/** @throws {CliError} BAD_INPUT if the path is missing or is not a regular file. */
 export function snapshotPath(context: Context, shielded: string): string {
   const file = unescapeText(shielded);
   const path = fileArgument(context, "FILE", file);

@@ -177,7 +177,7 @@ function tell(
     });
     return;
   }
-  // Users compare this hash with `inspect`. The state hash would differ, because a restore drops all sessions.
+  // This is the contents hash, which matches `inspect`. The state hash does not, because a restore drops all sessions.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);

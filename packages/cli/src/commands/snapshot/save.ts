@@ -45,10 +45,7 @@ const ERROR_BYTES_MAX = 64 * 1024;
 /** The signals on which the temporary file is deleted before the process exits. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/**
- * Downloads a snapshot to a temporary file, and renames the file once it is verified and synced.
- * @throws {CliError} FILE_EXISTS, BAD_OUTPUT, UNAVAILABLE, WRONG_CLUSTER, MIXED_CLUSTERS, SNAPSHOT_DAMAGED.
- */
+/** Downloads a snapshot to a temporary file, and renames the file once it is verified and synced. */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
   const path = fileArgument(context, "FILE", unescapeText(argv.file));
   requireWritable(path, argv);
@@ -182,7 +179,7 @@ async function ask(
   });
 }
 
-/** Returns the reason for an error response. @throws {CliError} on a denial, which every node would repeat. */
+/** Returns the reason for an error response. A denial is thrown instead, because every other node would repeat it. */
 async function refusal(response: IncomingMessage): Promise<string> {
   let body = "";
   try {

@@ -42,9 +42,8 @@ export class LineAppender {
   }
 
   /**
-   * Appends all lines. It reads `rest` only after `first` is acknowledged, so that if the first batch fails, another
-   * appender can retry with the same `Ahead`.
-   * @throws the first failure, with the number of appended lines added to its message.
+   * Appends all lines, and throws the first failure. `rest` is read only after `first` is acknowledged, so that another
+   * appender can retry with the same input if the first batch fails.
    */
   async run({ first, rest }: Ahead): Promise<void> {
     let stopped: unknown = null;
