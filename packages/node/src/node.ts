@@ -77,7 +77,7 @@ export class Node implements RunningNode {
         if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
       onConnectionLost: (peer) => {
-        // A follower that has lost its leader campaigns within a few ticks.
+        // The lost peer may be the leader, so resume ticking in order to start an election promptly.
         if (this.#serving?.group.leads === false) this.#ticker?.wake();
         this.#serving?.group.happened({ kind: "connectionLost", peer });
       },
@@ -211,7 +211,7 @@ export class Node implements RunningNode {
     return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
   }
 
-  /** The clients reconnect to another node and resume their watches there. */
+  /** Disconnects the clients, so that they resume their requests and watches on another node. */
   #sendClientsAway(): void {
     this.#frontend.address.disconnect();
   }
@@ -243,7 +243,6 @@ export class Node implements RunningNode {
     this.#opening = this.#open().catch((error: unknown) => this.fail(error));
   }
 
-  /** Dials the members at their current addresses, and sends clients the new member list. */
   #membersChanged(): void {
     this.#transport.connect();
     this.#frontend.membersChanged();
@@ -322,7 +321,7 @@ export class Node implements RunningNode {
     if (this.#serving?.group.healing?.takes(error) === true) return;
     const failure = levelFailure(this.#options.dataDir, error);
     if (!this.#stopServing(failure)) return;
-    // The peers see their connections drop and elect a new leader at once.
+    // Close the peer connections, so that the peers notice the failure and elect a new leader at once.
     void this.#transport.close();
     this.#end.reject(failure);
   }

@@ -19,7 +19,10 @@ export function parseSignal(text: string): NodeJS.Signals {
   throw usageError(`--signal is "${text}", but must be a signal, as in SIGKILL, SIGTERM, SIGSTOP or SIGCONT`);
 }
 
-/** Signals a node and returns its pid. Throws STILL_RUNNING if a terminating signal does not take effect in time. */
+/**
+ * Sends a signal to a node and returns its pid. After a terminating signal, waits for the process to exit.
+ * @throws {CliError} NOT_RUNNING, NO_SUCH_NODE, NO_CLUSTER, or STILL_RUNNING if the process does not exit in time.
+ */
 export async function killNode(directory: string, name: string, signal: NodeJS.Signals): Promise<number> {
   const node = requireNode(requireCluster(directory), name);
   if (node.pid === null || !signalNode(directory, node, signal)) {

@@ -78,7 +78,10 @@ function refuseForeign(directory: string): void {
   );
 }
 
-/** Spawns all nodes of the cluster in `directory`, creating the cluster if needed. It does not wait for a leader. */
+/**
+ * Spawns all nodes of the cluster in `directory`, creating the cluster if needed. It does not wait for a leader.
+ * @throws {CliError} ALREADY_RUNNING, PORT_IN_USE, USAGE, NOT_EMPTY, BAD_CLUSTER_FILE, BAD_DIRECTORY, CLUSTER_BUSY.
+ */
 export async function startCluster(
   directory: string,
   wish: ClusterWish,

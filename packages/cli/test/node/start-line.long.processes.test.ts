@@ -38,7 +38,8 @@ describe("the command line of a node", () => {
   }
 
   it("is understood without loading the option parser, where it is plain", async () => {
-    const node = startCommand([...start, "--log-style", "pretty"], cwd(), { NODE_DEBUG: "esm" });
+    const env = { NODE_DEBUG: "esm", RAFTKV_TEST_UNBUNDLED: "1" };
+    const node = startCommand([...start, "--log-style", "pretty"], cwd(), env);
     expect(await node.ended()).to.equal(2);
     expect(node.output()).to.contain('--log-style is "pretty", but must be auto, text, json');
     expect(node.output(), "Node.js names the modules that it loads").to.contain("commands/node.js");

@@ -66,7 +66,7 @@ async function answer(
       const failure = failureOf(options);
       const added = protocols.health(url.searchParams);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
-      // A liveness probe must not restart a healing node, because each restart would restart the snapshot transfer.
+      // Report a healing node as alive. If a liveness probe restarted it, the snapshot transfer would start over.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
       else json(response, 200, { status: "ok", ...added });
       return;
@@ -118,7 +118,6 @@ function targetOf({ url = "/" }: IncomingMessage): URL | null {
   return URL.canParse(target, "http://node") ? new URL(target, "http://node") : null;
 }
 
-/** Returns the code and message of the node's failure, or null if it has not failed. */
 function failureOf(options: HttpRoutesOptions): { readonly code: string; readonly reason: string } | null {
   const failure = options.failure();
   return failure && { code: codeOf(failure), reason: options.authority.forAnybody(failure.message) };
@@ -223,7 +222,7 @@ function serialQueue(): <T>(request: IncomingMessage, act: () => Promise<T>) => 
   };
 }
 
-/** Returns why the node is not ready, or null. A node is ready if a majority confirms a read; a lease is not enough. */
+/** Returns why the node is not ready, or null. Readiness requires a read confirmed by a majority, not a lease. */
 async function unreadyReason(options: HttpRoutesOptions): Promise<string | null> {
   const serving = options.serving();
   if (serving === null) {

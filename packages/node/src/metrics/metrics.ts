@@ -40,7 +40,6 @@ export interface MetricsSource {
   readonly peers: () => AcceptedPeers;
   readonly traffic: ClientTraffic;
   readonly timings: Timings;
-  /** The number of client writes proposed to the group. */
   readonly proposed: () => number;
   /** The number of range reads that are queued behind other reads. */
   readonly rangesWaiting: () => number;
@@ -118,7 +117,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   raftGauge("raftkv_raft_term", "Current term", (group) => group.status.currentTerm);
   raftGauge("raftkv_raft_is_leader", "1 while this node leads", (group) => (group.leads ? 1 : 0));
   raftGauge("raftkv_raft_has_leader", "1 while this node knows of a leader", (group) =>
-    // A leader that was halted because its replica diverged still names itself, but no longer counts.
+    // A leader that was halted for a diverged replica still reports itself as the leader. Count that as no leader.
     group.leader === null || (group.leader.name === source.node && !group.leads) ? 0 : 1,
   );
   raftGauge("raftkv_raft_commit_index", "Last committed index", (group) => group.status.commitIndex);

@@ -30,14 +30,14 @@ export const CLIENT_KNOBS = {
     min: 1 * MIB,
     max: 64 * GIB,
     unit: "bytes",
-    description: "unread replies in total before the clients with the most are disconnected",
+    description: "unread replies of all clients; above this, the largest holders are disconnected",
   },
   maxPartialBytes: {
     default: 64 * MIB,
     min: 1 * MIB,
     max: 64 * GIB,
     unit: "bytes",
-    description: "incomplete frames in total before the clients with the most are disconnected",
+    description: "incomplete frames of all clients; above this, the largest holders are disconnected",
   },
   maxKeptBytes: {
     default: 256 * MIB,
@@ -51,14 +51,14 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 1_000_000,
     unit: "count",
-    description: "requests in progress, shared evenly by clients that have more than 64",
+    description: "requests in progress; busy clients (over 64 requests each) get equal shares",
   },
   maxInflightBytes: {
     default: 8 * MIB,
     min: 64 * KIB,
     max: 4 * GIB,
     unit: "bytes",
-    description: "request bytes in progress, shared evenly by clients that have more than 256 KiB",
+    description: "request bytes in progress; busy clients (over 256 KiB each) get equal shares",
   },
   maxKeyBytes: { default: 64 * KIB, min: 1, max: 16 * MIB, unit: "bytes", description: "the largest key" },
   maxValueBytes: {
@@ -158,7 +158,7 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 10_000_000,
     unit: "count",
-    description: "keys that one write or transaction may delete by range, or scan without returning",
+    description: "keys that one range delete or transaction may delete, compare, count or skip",
   },
   maxAnswerBytes: {
     default: 2 * MIB,

@@ -55,7 +55,8 @@ export const KNOBS = {
     min: 1,
     max: 60_000,
     unit: "ms",
-    description: "idle time before the log's last batch is sealed (W3)",
+    description:
+      "idle time before the log's last batch is marked complete, so that damage to it is not mistaken for a torn write",
   },
   appendInflightBytes: {
     default: 128 * MIB,
@@ -114,7 +115,7 @@ export const KNOBS = {
     max: 100,
     unit: "ms",
     description:
-      "the longest entries wait to be batched for a member not needed for the majority; 0 disables",
+      "how long the leader may batch entries for a follower that the majority does not need; 0 disables",
   },
   checkpointBytes: {
     default: 32 * MIB,
