@@ -2,7 +2,7 @@
 "use strict";
 const { isAscii } = require("node:buffer");
 const fs = require("node:fs");
-const { basename, dirname, isAbsolute, join } = require("node:path");
+const paths = require("node:path");
 const { Script } = require("node:vm");
 const { crc32 } = require("node:zlib");
 
@@ -23,26 +23,26 @@ function isTrustedPath(/** @type {string} */ directory) {
   const { uid, mode } = fs.lstatSync(directory);
   if (uid !== 0 && uid !== process.geteuid?.()) return false;
   if ((mode & WRITABLE_BY_OTHERS) !== 0 && (mode & STICKY) === 0) return false;
-  return dirname(directory) === directory || isTrustedPath(dirname(directory));
+  return paths.dirname(directory) === directory || isTrustedPath(paths.dirname(directory));
 }
 
 /** Returns the real path of a directory, and creates it if necessary. Throws if another user could replace it. */
 function ensureDirectory(/** @type {string} */ path) {
-  const parent = fs.realpathSync.native(dirname(path));
+  const parent = fs.realpathSync.native(paths.dirname(path));
   // This check also keeps `sudo -E raftkv` from leaving a directory of root's in the user's home.
   if (!isTrustedPath(parent)) throw new Error(`other users can write to ${parent}`);
   if (!fs.existsSync(path)) fs.mkdirSync(path, { recursive: true, mode: 0o700 });
-  return join(parent, basename(path));
+  return paths.join(parent, paths.basename(path));
 }
 
 /** Returns the cache directory, or null if there is none that only this user can write to. */
 function findDirectory(/** @type {NodeJS.ProcessEnv} */ env) {
   const { HOME = "", XDG_CACHE_HOME = "", NODE_DISABLE_COMPILE_CACHE = "" } = env;
-  const base = isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : join(HOME, ".cache");
-  if (NODE_DISABLE_COMPILE_CACHE !== "" || !isAbsolute(base)) return null;
+  const base = paths.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : paths.join(HOME, ".cache");
+  if (NODE_DISABLE_COMPILE_CACHE !== "" || !paths.isAbsolute(base)) return null;
   try {
     if (!fs.existsSync(base)) ensureDirectory(base);
-    const directory = ensureDirectory(join(base, "raftkv"));
+    const directory = ensureDirectory(paths.join(base, "raftkv"));
     const stats = fs.lstatSync(directory);
     return stats.isDirectory() && isPrivate(stats) ? directory : null;
   } catch {
@@ -82,7 +82,7 @@ function writeCode(
 
 function deleteOldFiles(/** @type {string} */ directory) {
   for (const name of fs.readdirSync(directory).filter((entry) => entry.includes(".v8"))) {
-    const path = join(directory, name);
+    const path = paths.join(directory, name);
     if (Date.now() - fs.lstatSync(path).mtimeMs > AGE_MS_MAX) fs.unlinkSync(path);
   }
 }
@@ -106,8 +106,8 @@ exports.CodeCache = class CodeCache {
     const text = source.toString(isAscii(source) ? "latin1" : "utf8");
     if (this.#directory === null) return new Script(text, { filename });
     // A chunk's name ends with its hash. Leaving that out lets a new build overwrite the files of the old one.
-    const name = basename(filename).replace(/(?:\.[\w-]{8})?\.cjs$/, "");
-    const path = join(this.#directory, `${this.#prefix}.${name}.v8`);
+    const name = paths.basename(filename).replace(/(?:\.[\w-]{8})?\.cjs$/, "");
+    const path = paths.join(this.#directory, `${this.#prefix}.${name}.v8`);
     const checksum = crc32(source);
     const script = new Script(text, { filename, cachedData: readCode(path, checksum) });
     if (script.cachedDataRejected !== false) this.#unsaved.push({ path, checksum, script });

@@ -3,25 +3,25 @@
 "use strict";
 const { readFileSync, realpathSync } = require("node:fs");
 const { createRequire } = require("node:module");
-const { join } = require("node:path");
+const paths = require("node:path");
 const { pathToFileURL } = require("node:url");
 const { CodeCache } = require("./code-cache.cjs");
 
-const BUNDLE = join(__dirname, "..", "dist", "bundle");
-const requireInstalled = createRequire(join(BUNDLE, "command.cjs"));
+const BUNDLE = paths.join(__dirname, "..", "dist", "bundle");
+const requireInstalled = createRequire(paths.join(BUNDLE, "command.cjs"));
 /** @type {Map<string, { exports: object }>} */
 const chunks = new Map();
 
 /** Implements `import.meta.url` for the module at `path`, which is relative to the bundle. */
 function moduleUrl(/** @type {string} */ path) {
-  const file = join(BUNDLE, path);
+  const file = paths.join(BUNDLE, path);
   // pnpm links the packages, and a package finds its dependencies only from its real path.
   return pathToFileURL(path.startsWith("../") ? realpathSync.native(file) : file).href;
 }
 
 /** Returns the exports of a chunk, and runs the chunk the first time. */
 function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
-  const file = join(BUNDLE, name);
+  const file = paths.join(BUNDLE, name);
   let chunk = chunks.get(file);
   if (chunk !== undefined) return chunk.exports;
   // Each chunk is one function expression.
@@ -35,7 +35,7 @@ function loadChunk(/** @type {string} */ name, /** @type {CodeCache} */ cache) {
 
 /** Makes stack traces name the unbundled modules. V8 formats a trace only when `stack` is first read. */
 function translateStackTraces() {
-  const format = Error.prepareStackTrace;
+  const format = Error.prepareStackTrace?.bind(Error);
   if (format === undefined) return;
   Error.prepareStackTrace = (error, frames) => {
     const trace = format(error, frames);

@@ -27,7 +27,7 @@ function restartTuned() {
   if (!("execve" in process) || platform === "win32" || "bun" in versions || "send" in process) return;
   const { env, options } = tuning(process.env, execArgv);
   // Only the options decide, because glibc may remove its variable, and the process would restart forever.
-  if (options.length === 0 || process.permission?.has("child") === false) return;
+  if (options.length === 0 || !(process.permission?.has("child") ?? true)) return;
   process.execve(execPath, [execPath, ...options, ...execArgv, ...argv.slice(1)], env);
 }
 

@@ -2,7 +2,7 @@
 // it builds an object for each of several hundred thousand mappings, which would stall a node that logs an error.
 "use strict";
 const { readFileSync } = require("node:fs");
-const { basename, join } = require("node:path");
+const paths = require("node:path");
 
 const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /** @type {Map<string, string>} */
@@ -41,11 +41,15 @@ exports.translate = function translate(/** @type {string} */ trace, /** @type {s
   const inBundle = new RegExp(`(${bundle.replaceAll(/\W/g, "\\$&")}.[\\w.-]+\\.cjs):(\\d+):(\\d+)`, "g");
   return trace.replaceAll(inBundle, (position, file, line, column) => {
     if (!translated.has(position)) {
-      const map = JSON.parse(readFileSync(join(bundle, `${basename(file, ".cjs")}.map.json`), "utf8"));
+      const map = JSON.parse(
+        readFileSync(paths.join(bundle, `${paths.basename(file, ".cjs")}.map.json`), "utf8"),
+      );
       const found = locate(map.mappings, line - 1, column - 1);
       translated.set(
         position,
-        found === null ? position : `${join(bundle, map.sources[found[0]])}:${found[1] + 1}:${found[2] + 1}`,
+        found === null
+          ? position
+          : `${paths.join(bundle, map.sources[found[0]])}:${found[1] + 1}:${found[2] + 1}`,
       );
     }
     return translated.get(position);

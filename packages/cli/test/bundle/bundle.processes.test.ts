@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
-import { freePorts } from "@raftkv/node/testing";
+import { freePorts } from "@raftkv/node";
 import { startCommand } from "../support/process.js";
 
 const UNBUNDLED = { RAFTKV_TEST_UNBUNDLED: "1" };
