@@ -23,6 +23,9 @@ importers:
       level:
         specifier: ^10.0.0
         version: 10.0.0
+      msgpackr:
+        specifier: ^2.1.3
+        version: 2.1.3
       pino:
         specifier: ^10.4.0
         version: 10.4.0
@@ -274,6 +277,9 @@ importers:
 
   packages/protocol:
     dependencies:
+      msgpackr:
+        specifier: ^2.1.3
+        version: 2.1.3
       raft-ts:
         specifier: workspace:*
         version: link:../raft
@@ -281,9 +287,6 @@ importers:
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../../tests/kit
-      msgpackr:
-        specifier: ^2.1.3
-        version: 2.1.3
 
   packages/raft:
     dependencies:

@@ -1,6 +1,7 @@
 // The frame decoder (C6). It accepts only a subset of MessagePack: nil, booleans, integers, float 64, str, bin and
-// arrays. Maps and extension types are rejected, because some decoders compile them into code. Nesting depth and array
-// lengths are bounded, so that a frame cannot overflow the stack or cause a huge allocation.
+// arrays. A frame therefore cannot define records (which msgpackr compiles into functions), build maps or extension
+// types, overflow the stack by nesting, or claim an array larger than itself.
+import { Unpackr } from "msgpackr/unpack";
 import { ProtocolError } from "../errors.js";
 import { describe } from "./values.js";
 
@@ -10,6 +11,9 @@ import { describe } from "./values.js";
 const DEPTH_MAX = 16;
 /** Only arrays up to this length are preallocated, so that a false length cannot waste memory. */
 const RESERVED_ELEMENTS_MAX = 16;
+
+/** Decodes single strings and numbers. 64-bit integers become numbers, since indexes and revisions stay below 2^53. */
+const unpackr = new Unpackr({ useRecords: false, int64AsType: "number" });
 
 /**
  * Decodes a frame, which must be an array. Byte strings are views into `bytes`, so copy any that you retain (J).
@@ -110,6 +114,7 @@ export class FrameReader {
   }
 
   #scalar(token: number): unknown {
+    const start = this.#at;
     this.#at += 1;
     switch (token) {
       case 0xc0:
@@ -121,29 +126,21 @@ export class FrameReader {
       case 0xcb: // float 64
         return this.frame.readDoubleBE(this.#pass(8));
       default:
-        return this.#rareScalar(token);
+        this.#pass(this.#bytesOfRareScalar(token));
+        return unpackr.unpack(this.frame, { start, end: this.#at });
     }
   }
 
-  /** Reads a string or a rare number format. A 64-bit integer becomes a number, as the protocol stays below 2^53. */
-  #rareScalar(token: number): string | number {
-    const { frame } = this;
-    if (token >= 0xe0) return token - 0x100; // small negative numbers
-    if (token >= 0xa0 && token < 0xc0) return this.#text(token - 0xa0); // short str
-    if (token >= 0xd9 && token <= 0xdb) return this.#text(this.#unsigned(1 << (token - 0xd9))); // str 8 to 32
-    if (token === 0xcf) return this.#unsigned(4) * 2 ** 32 + this.#unsigned(4); // uint 64
-    if (token === 0xd3) return frame.readInt32BE(this.#pass(4)) * 2 ** 32 + this.#unsigned(4); // int 64
-    if (token >= 0xd0 && token <= 0xd2) {
-      const size = 1 << (token - 0xd0); // int 8 to 32
-      return frame.readIntBE(this.#pass(size), size);
-    }
+  /** Returns the size of a string or rare number format, which msgpackr then decodes. Puts and gets use neither. */
+  #bytesOfRareScalar(token: number): number {
+    if (token >= 0xe0) return 0; // small negative numbers
+    if (token >= 0xa0 && token < 0xc0) return token - 0xa0; // short str
+    if (token === 0xcf) return 8; // uint 64
+    if (token >= 0xd0 && token <= 0xd3) return 1 << (token - 0xd0); // int 8 to 64
+    if (token >= 0xd9 && token <= 0xdb) return this.#unsigned(1 << (token - 0xd9)); // str 8 to 32
     throw new ProtocolError(
       `byte 0x${token.toString(16)} at ${this.#at - 1} begins nothing that this protocol uses`,
     );
-  }
-
-  #text(size: number): string {
-    return this.frame.toString("utf8", this.#pass(size), this.#at);
   }
 
   /** Reads a big-endian integer of 1, 2 or 4 bytes. */
