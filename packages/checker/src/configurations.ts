@@ -1,9 +1,11 @@
 /**
- * Remembers the configurations that a search has visited, so that none is explored twice. A configuration consists of
- * the set of completed operations placed so far, the resulting state, and the number of open (unknown-outcome)
- * operations used from each class.
+ * Remembers the configurations that the linearizability search has visited, so that none is explored twice. The search
+ * builds an order by placing one operation after another. A configuration consists of the set of completed operations
+ * placed so far, the resulting state, and how many open (unknown-outcome) operations of each class have been placed.
+ * Open operations are in the same class if they have the same effect.
  *
- * If a configuration has failed, so will the same configuration with more open operations used up.
+ * Placing an open operation is optional, so having more of them left never hurts. A configuration can therefore be
+ * skipped if the search has already visited one that differs only in having used fewer open operations.
  */
 export class Configurations {
   readonly #used = new Map<string, Uint32Array[]>();
@@ -28,7 +30,8 @@ export class Configurations {
 
   /**
    * Records the current configuration, and returns true if it is new. `first` is the first unplaced operation, and
-   * `last` is the last placed operation or -1. `used` is retained, so it must not be modified afterwards.
+   * `last` is the last placed operation or -1. `used` counts the placed open operations of each class. The array is
+   * retained, so it must not be modified afterwards.
    */
   enter(first: number, last: number, state: number, used: Uint32Array): boolean {
     const key = this.#key(first, last, state);

@@ -110,7 +110,7 @@ interface Sums {
   readonly negative: number;
 }
 
-/** Prefix sums of amounts by position, with positive and negative amounts summed separately. */
+/** Sums the amounts before a given position in the history, with positive and negative amounts summed separately. */
 class RunningSums {
   readonly #positions: number[] = [];
   readonly #sums: Sums[] = [{ positive: 0, negative: 0 }];

@@ -5,21 +5,27 @@ import type { SearchLimit, SearchResult } from "./search.js";
 import type { Part } from "./weaken.js";
 import { windows } from "./windows.js";
 
-/** The limits on consecutive open (unknown-outcome) operations. Each search in a series uses the next limit. */
+/**
+ * An open operation is one whose outcome is unknown. A search is much cheaper if it may place only a few of them in a
+ * row in the order that it builds. The search is repeated with each of these limits until it reaches a verdict.
+ */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
-/** The step budget of the first searches, per operation. Most histories need only one or two steps per operation. */
+/**
+ * The budget of phase 1 in `decide`, in model steps per operation. A model step tries one operation on one state. Most
+ * histories need only one or two steps per operation.
+ */
 const NARROW_STEPS_EACH = 50;
 const NARROW_STEPS_MIN = 500_000;
-/** Small windows are tried first, because they are the cheapest to search. */
+/** A window is a slice of the history with this many completed operations. Small ones are cheapest to search. */
 const WINDOW_SIZES = [4, 12, 48];
 const WINDOW_STEPS = 100_000;
 
 /**
  * Decides whether one key's operations are linearizable, in three phases:
- *   1. Searches that use few open operations at a time, which usually find a valid order quickly if one exists.
- *   2. A search for a short window that is not linearizable by itself, which finds most anomalies quickly.
- *   3. Exhaustive searches.
+ *   1. Search with few open operations in a row. This usually finds a valid order quickly if one exists.
+ *   2. Look for a short slice of the history that is not linearizable by itself. This finds most anomalies quickly.
+ *   3. Search exhaustively.
  */
 export function decide<O extends Operation, State>(
   operations: readonly O[],
@@ -37,7 +43,7 @@ export function decide<O extends Operation, State>(
   return { ...rest, steps: steps + rest.steps };
 }
 
-/** Searches a part once for each limit in `runs` (see `RUNS`), until a search gives a definite verdict. */
+/** Searches part of a history once for each limit in `runs` (see `RUNS`), until the verdict is definite. */
 export function searchPart<O extends Operation, State>(
   part: Part<O>,
   model: Model<O, State>,

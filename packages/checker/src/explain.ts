@@ -17,7 +17,10 @@ export interface Violation<O extends Operation = Operation> {
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /** The window fails whatever the state at this position. Null if the failure depends on the key's initial state. */
+  /**
+   * The position in the history from which `window` is not linearizable, whatever value the key had at that point. Null
+   * if the violation depends on the key's initial state.
+   */
   readonly since: number | null;
   /** The number of operations from `since` on that are not in `window`. Their responses are ignored. */
   readonly others: number;

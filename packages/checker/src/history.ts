@@ -216,7 +216,7 @@ export type WatchOperation = Put | Delete | ChangeTogether | Watch;
 export interface Publish extends Base {
   readonly op: "publish";
   readonly bodies: readonly string[];
-  /** The pipelined writer, whose appends must be stored in call order, or null if there is none. */
+  /** The name of a writer that pipelines its appends, which must then be stored in call order. Otherwise null. */
   readonly writer: string | null;
   /** `matchSeq` and `fence` are the append's conditions, and are null if unused. */
   readonly matchSeq: number | null;

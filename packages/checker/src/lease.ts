@@ -118,8 +118,9 @@ class LeaseFacts {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
-    // The observing renewal is excluded, since it does not explain why the lease still existed. A grant or renewal with
-    // an unknown outcome may have extended the lease at any time, so no deadline can be checked then.
+    // The deadline is one TTL after the latest grant or renewal. If the observation is itself a renewal, it does not
+    // count, because the lease had to be alive already. A grant or renewal with an unknown outcome may have extended
+    // the lease at any time, so there is no deadline to check in that case.
     const others = given.filter((one) => one !== operation);
     if (others.some(({ outcome }) => outcome === "unknown")) return null;
     const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));

@@ -97,7 +97,10 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   });
 }
 
-/** Visits each operation that has predecessors. `highest` is the predecessor with the highest token. */
+/**
+ * Visits each of `operations` that was called after at least one of `earlier` had returned. Among those that had
+ * returned, `highest` is the one with the highest token.
+ */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],

@@ -29,7 +29,7 @@ export interface KeyModel<O extends Operation, State> {
    * unknown, the response fields are ignored. The function must be pure and must not throw.
    */
   step(state: State, operation: O): State | undefined;
-  /** Returns a `Map` key for a state. Two states share it exactly if no operation can tell them apart. */
+  /** Returns a `Map` key for a state. Two states have the same key exactly if no operation can tell them apart. */
   identity(state: State): Identity;
   /**
    * Returns the equivalence class of an operation with an unknown outcome. Operations of one class have the same effect
@@ -39,8 +39,9 @@ export interface KeyModel<O extends Operation, State> {
   /** Returns the value that an operation with an unknown outcome leaves in the object if it takes effect. */
   leaves(operation: O): Identity;
   /**
-   * Returns the value that `operation` needs to find in the object, so that the search tries only the unknown-outcome
-   * operations that leave this value. Returns `ANYTHING` if any value could help, and undefined if no value would.
+   * Returns the value that the object must hold for `operation` to give its response. Just before `operation`, the
+   * search tries only the unknown-outcome operations that write this value (see `leaves`). Returns `ANYTHING` if any of
+   * them might be needed, and undefined if `operation` does not depend on the object's value.
    */
   finds(operation: O): Identity | undefined;
   /** Returns true if a completed operation is read-only, given its response. */

@@ -6,9 +6,9 @@ import type { Identity, KeyModel } from "./model.js";
 import { OrderList } from "./order-list.js";
 
 export interface SearchLimit {
-  /** The maximum number of model steps. */
+  /** The maximum number of steps. A step tries one operation on one state of the model. */
   readonly steps: number;
-  /** The maximum number of cached configurations, at a few hundred bytes each. */
+  /** The maximum number of cached search states (see `Configurations`), at a few hundred bytes each. */
   readonly configurations: number;
 }
 
@@ -16,8 +16,8 @@ export interface SearchOptions<State> {
   readonly limit: SearchLimit;
   readonly initial: State;
   /**
-   * The maximum number of consecutive open (unknown-outcome) operations. One is usually enough, and a limit avoids a
-   * combinatorial explosion. If the limit may have hidden a valid order, the verdict is "unknown".
+   * The maximum number of open (unknown-outcome) operations that the search may place in a row. One is usually enough,
+   * and a limit avoids a combinatorial explosion. If the limit may have hidden a valid order, the verdict is "unknown".
    */
   readonly openRunMax: number;
 }
@@ -44,7 +44,10 @@ interface Frame<State> {
   readonly next: Cursor | null;
 }
 
-/** A position among the candidates, which are the calls in the order list followed by the open operations. */
+/**
+ * A position among the candidates to place next. Completed operations are tried first, starting at `node` in the
+ * `OrderList`. Open operations are tried after them, starting at the index `open`.
+ */
 interface Cursor {
   readonly node: number;
   readonly open: number;
@@ -53,13 +56,14 @@ interface Cursor {
 const NONE = Symbol("none");
 
 /**
- * Searches for a linearization of one key's operations. This is Wing & Gong's depth-first search with Lowe's cache of
- * configurations, plus two optimizations:
+ * Searches for a linearization of one key's operations, by placing one operation after another and backtracking. This
+ * is Wing & Gong's depth-first search with Lowe's cache of configurations, plus two optimizations:
  *
  * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
  *   operation earlier never invalidates an order.
- * - Open operations, whose outcome is unknown, are tried last and oldest first within each class. They are skipped if
- *   the next operation would reach the same state without them, or if no possible successor needs their effect.
+ * - Open operations, whose outcome is unknown, are tried last. Those with the same effect form a class, and only the
+ *   oldest unused one of each class is tried. An open operation is skipped if the next operation would reach the same
+ *   state without it, or if no possible successor needs its effect.
  *
  * Reads therefore never make the search branch, and an open operation does so only where a client saw its effect.
  */
@@ -76,7 +80,7 @@ export class Search<O extends Operation, State> {
   /** For each open operation, its class and the number of earlier operations in that class. */
   readonly #classOf: Int32Array;
   readonly #rankOf: Int32Array;
-  /** The results of `KeyModel.leaves` and `KeyModel.finds` for the open operations. */
+  /** The value that each open operation writes, and the values that open operations need the object to hold. */
   readonly #leaves: readonly Identity[];
   readonly #openFinds: ReadonlySet<Identity>;
 
@@ -89,7 +93,7 @@ export class Search<O extends Operation, State> {
   #placedCount = 0;
   /** If the last placed operation is open, the state before it. Otherwise NONE. */
   #beforeOpen: State | typeof NONE = NONE;
-  /** The number of consecutive open operations just placed. `#isNarrowed` is set once `openRunMax` cuts a branch. */
+  /** The number of open operations just placed in a row. `#isNarrowed` is set once `openRunMax` prunes a branch. */
   #openRun = 0;
   #isNarrowed = false;
   #steps = 0;
@@ -196,7 +200,7 @@ export class Search<O extends Operation, State> {
     return false;
   }
 
-  /** Returns the values that the next candidates need to find, or null if any value may help. */
+  /** Returns the values that the next candidates need the object to hold, or null if any value may help. */
   #usefulValues(): ReadonlySet<Identity> | null {
     if (this.#openFinds.has(ANYTHING)) return null;
     const useful = new Set(this.#openFinds);
@@ -208,7 +212,10 @@ export class Search<O extends Operation, State> {
     return useful;
   }
 
-  /** Returns the next state, or undefined if `operation` is invalid or makes the last open operation redundant. */
+  /**
+   * Returns the state after `operation`, or undefined if its response is impossible. Also returns undefined if an open
+   * operation was just placed and `operation` would reach the same state without that open operation.
+   */
   #tryStep(operation: O): State | undefined {
     this.#steps += 1;
     const next = this.#model.step(this.#state, operation);

@@ -118,7 +118,7 @@ class StreamCheck {
     }
   }
 
-  /** Returns a function that maps a history position to the tail that the stream had certainly reached by then. */
+  /** Returns a function that gives the stream's minimum length at a history position, based on earlier responses. */
   #tails(): (position: number) => number {
     const observed = [
       ...this.#publishes.flatMap((each) =>

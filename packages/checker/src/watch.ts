@@ -59,7 +59,7 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
     checkStream(watch, findings);
     known.checkDelivered(watch, findings);
   }
-  // The first pass learned the changes of all streams, so this pass also checks the streams against each other.
+  // The loop above recorded the changes that any stream delivered. Each stream must have delivered those too.
   for (const watch of watches) known.checkComplete(watch, findings);
   checkResumes(watches, findings);
   const messages = watches.flatMap(({ received }) => received ?? []);
@@ -138,7 +138,7 @@ class KnownChanges {
   readonly #byRevision = new Map<number, Map<string, Known>>();
   /** The non-failed writes that could have made each change, by key and value. */
   readonly #possible = new Map<string, Mutation[]>();
-  /** The revision of a write, once a delivered change can only have come from that write. */
+  /** The revision of each write that has been identified as the only possible source of a delivered change. */
   readonly #made = new Map<Mutation, number>();
 
   constructor(mutations: readonly (Mutation | Watch)[]) {

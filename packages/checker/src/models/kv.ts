@@ -21,10 +21,13 @@ export interface KvState {
   readonly revisionFloor: number;
 }
 
-/** The facts that this key's responses report. States omit all other facts, so the search has fewer states to visit. */
+/**
+ * Summarizes what the responses for this key report. States leave out any detail that no response reports, so that the
+ * search has fewer distinct states to visit.
+ */
 interface Observed {
   readonly values: ReadonlySet<string>;
-  /** The largest reported version, or 0. No response can distinguish between larger versions. */
+  /** The largest reported version, or 0. All versions above it are treated as equal. */
   readonly versionMax: number;
   readonly createRevisions: boolean;
   readonly revisions: boolean;
@@ -70,7 +73,8 @@ export const kvModel: Model<KvOperation, KvState> = {
         return observed.values.has(operation.value) ? operation.value : UNSEEN;
       },
       finds: (operation) => finds(operation, observed),
-      // A get can change the state by revealing a revision. The search detects that case by comparing the states.
+      // A get counts as read-only, although it changes the model's state when it reveals an unknown revision. The
+      // search detects that case by comparing the states before and after the get.
       isLook: (operation) =>
         operation.op === "get" || (operation.op === "delete" && operation.deleted === false),
       describeState: (state) => describeState(state, observed),
@@ -203,7 +207,8 @@ function openClass(operation: KvOperation, observed: Observed): string | null {
       return "delete";
     case "put":
       if (observed.values.has(operation.value)) return `put ${operation.value}`;
-      // A put whose value was never read can still affect the version, the create revision or a delete's result.
+      // A put whose value was never read can usually be ignored. It matters only if responses report versions, create
+      // revisions or whether a delete found the key.
       return observed.versionMax > 0 || observed.createRevisions || observed.removals ? "put" : null;
   }
 }

@@ -15,7 +15,8 @@ function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
   const seen = new Set<Value>();
-  // A write whose value nobody saw matters only if it can explain a compare-and-set that did not swap.
+  // A write of a value that no operation observes can usually be ignored. The exception is a history with a
+  // compare-and-set that did not swap, because such a write may be the reason.
   let isRefused = false;
   for (const operation of operations) {
     if (operation.op === "cas") {

@@ -3,10 +3,13 @@ import type { StringOperation } from "../history.js";
 import { ANYTHING } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
-/** The key's value as a prefix of some observed string, or `OTHER` if no observed string starts with the value. */
+/** The key's value. It is a `Prefix` if some get returned a string that starts with the value, or else `OTHER`. */
 export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
-/** A prefix of `length` characters. [from, to) is the range of the sorted observed strings that start with it. */
+/**
+ * The first `length` characters of a string that a get returned. In the sorted list of all such strings, those at the
+ * indexes [from, to) start with this prefix.
+ */
 interface Prefix {
   readonly from: number;
   readonly to: number;
@@ -137,9 +140,9 @@ class ObservedStrings {
 }
 
 /**
- * Lets the search prune an append that leads to the state `OTHER`. A completed append is pruned if a get must follow
- * before any put or delete, because that get would have returned an unobserved string. An append with an unknown
- * outcome is always pruned, because an unobserved string explains no response.
+ * Identifies the appends that the search can prune if they lead to the state `OTHER`, a value that no get returned. A
+ * completed append is pruned if a get must follow before any put or delete, because that get would have returned such a
+ * value. An append with an unknown outcome is always pruned: placing it is optional, and `OTHER` matches no get.
  */
 class DeadEnds {
   /** The gets' call positions in order. `#firstReturns[i]` is the earliest return among the gets from `i` on. */

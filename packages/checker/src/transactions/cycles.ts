@@ -41,7 +41,10 @@ export interface Cycle {
 /** The limit on edges visited per component in the search for a short cycle. It affects the report, not the verdict. */
 const WALKED_MAX = 5_000_000;
 
-/** Returns a short cycle from each strongly connected component that has no transaction in `explained`. */
+/**
+ * Returns a short cycle from each strongly connected component. Skips components that contain a transaction in
+ * `explained`, because an anomaly has already been reported for those transactions.
+ */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
   const reported = new Set(explained);
@@ -68,8 +71,9 @@ function shortestCycle(
   const rest = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
   const starts = [...component].filter((node) => node < graph.transactions).sort((a, b) => a - b);
   for (const start of starts) {
-    // No cycle is shorter than two edges. When the budget runs out, the best cycle so far is used. If no single-rw
-    // cycle has been found by then, the component is reported under the weaker name G2-item.
+    // The search stops at a cycle of two edges, since none is shorter. When the budget runs out, the best cycle so far
+    // is used. A search for a cycle with exactly one `rw` edge (G-single) may run out without finding any. The
+    // component is then reported under the next class, G2-item, which allows any number of `rw` edges.
     if (best !== null && best.length <= 2) break;
     if (budget.left <= 0 && (best !== null || isSingle)) break;
     const firsts = graph
@@ -98,7 +102,8 @@ function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Wal
     now.push(edge.to);
   }
   for (let next: number[] = []; now.length > 0; now = next, next = []) {
-    // Auxiliary nodes add no length, so they are visited within the current level of the breadth-first search.
+    // Nodes numbered from `graph.transactions` up are auxiliary: they only link transactions and add no length to a
+    // path. They are therefore visited within the current level of the breadth-first search.
     for (let node = now.pop(); node !== undefined; node = now.pop()) {
       if (node === walk.start) return between(graph, cameBy, walk.start);
       for (const edge of graph.from(node)) {
@@ -113,7 +118,7 @@ function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Wal
   return null;
 }
 
-/** Reconstructs the cycle through `start`, omitting auxiliary nodes. */
+/** Reconstructs the cycle through `start`, keeping only the nodes that are transactions. */
 function between(graph: DependencyGraph, cameBy: ReadonlyMap<number, Edge>, start: number): Edge[] {
   const edges: Edge[] = [];
   let to = start;

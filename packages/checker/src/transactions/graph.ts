@@ -47,8 +47,9 @@ export class DependencyGraph {
       for (const from of sources) for (const to of targets) this.add(from, to, kind, key);
       return;
     }
-    // `heads[i]` reaches the targets up to i, and `tails[i]` reaches the targets from i on. A source that is also
-    // target i links to `heads[i - 1]` and `tails[i + 1]`, and thus to every target but itself.
+    // Large sets are linked through two chains of auxiliary nodes. `heads[i]` reaches the targets up to i, and
+    // `tails[i]` reaches the targets from i on. Most sources link to `tails[0]`. A source that is also target i links
+    // to `heads[i - 1]` and `tails[i + 1]`, and thus to every target but itself.
     const heads = targets.map(() => this.addNode());
     const tails = targets.map(() => this.addNode());
     const places = new Map<number, number>();

@@ -164,7 +164,10 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/** Makes each transaction follow every transaction that returned before it was called, via auxiliary nodes. */
+/**
+ * Makes each transaction follow every transaction that returned before it was called. The edges pass through a chain of
+ * auxiliary nodes, one per return, which keeps the number of edges linear.
+ */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;

@@ -73,7 +73,7 @@ export function collectLists(
   });
 }
 
-/** Returns reads that together cover every element that was read. All other reads are prefixes of the longest. */
+/** Returns the longest read and the reads that contradict it. Together they contain every element that was read. */
 export function widestReads({ longest, strays }: ListFacts): ListRead[] {
   return longest === null ? [] : [longest, ...strays];
 }
