@@ -3,8 +3,10 @@ import { createHash } from "node:crypto";
 const CHECKSUM = /^sha256:[\da-f]{16}$/u;
 
 /**
- * Serializes `fields` as JSON, with a checksum on the line of the opening brace. The position matters: when an older
- * version rewrites the file, it keeps the stale checksum but moves it to its own line. Such a file is not damaged.
+ * Serializes `fields` as JSON, with a checksum on the same line as the opening brace.
+ *
+ * An older version of raftkv knows no checksums. When it rewrites the file, it copies the now stale checksum to a line
+ * of its own. That layout lets `parseCheckedJson` distinguish such a file from a damaged one.
  */
 export function checkedJson(fields: object): string {
   return `{ "checksum": "${checksumOf(fields)}",${JSON.stringify(fields, null, 2).slice(1)}\n`;
@@ -19,7 +21,8 @@ export function parseCheckedJson(text: string): { readonly fields: object; reado
   if (typeof parsed !== "object" || parsed === null) throw new Error("it is not a JSON object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
-  // Look at the values too. If damage hit the name `checksum`, the file would otherwise pass as an older one.
+  // A file without a checksum is accepted, because older versions wrote none. Damage to the field name `checksum` would
+  // make a file look like that, so the values are searched for a checksum too.
   const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
   if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");

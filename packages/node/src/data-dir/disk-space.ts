@@ -25,8 +25,8 @@ const COPIES = 3;
 const HYSTERESIS = 1 / 16;
 
 /**
- * Free-space thresholds. Below `spare`, optional data is deleted. Below `admit`, client writes are rejected. Below
- * `append`, the leader's entries are dropped.
+ * Free-space thresholds in bytes. Below `spare`, optional data is deleted. Below `admit`, client writes are rejected.
+ * Below `append`, a follower stops accepting entries from the leader.
  */
 export interface SpaceThresholds {
   readonly spare: number;
@@ -36,10 +36,10 @@ export interface SpaceThresholds {
 
 /**
  * Computes the thresholds. The node needs one whole log segment to store its term and vote, and a reserve for one
- * checkpoint. Half of the file system is always enough reserve, even if LevelDB rewrites all of its data.
+ * checkpoint. The reserve is capped at half of the file system: that much lets LevelDB rewrite all of its data.
  *
- * `admit` is above `append`, so that followers with equal disks can store whatever the leader accepted. `spare` is
- * higher still, which leaves time for a checkpoint to free space before writes are rejected.
+ * `admit` is above `append`, so that followers with disks of the same size can store whatever the leader accepted.
+ * `spare` is higher still, which leaves time for a checkpoint to free space before writes are rejected.
  */
 export function watermarks(
   totalBytes: number,
@@ -111,7 +111,7 @@ export class DiskSpace {
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     const { admit, append } = this.#thresholds;
-    // Watch the next threshold down. Below `admit`, a follower still accepts entries until it reaches `append`.
+    // Check at once if the estimated free space falls below the next threshold: first `admit`, then `append`.
     const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
     if (this.#freeBytes - this.#spentBytes < next) void this.#check();
   }

@@ -44,7 +44,7 @@ export interface NodeRecord {
   /** Whether this server has taken part in Raft. If so, the log must exist, since it records the votes (R25). */
   readonly begun: boolean;
   readonly members: readonly MemberRecord[];
-  /** Members that only an earlier `--initial-cluster` listed. No other server may take their names (R25). */
+  /** Members that an earlier `--initial-cluster` listed and the current one omits. Their names stay reserved (R25). */
   readonly former: readonly MemberRecord[];
   /** Null if the directory was not restored from a snapshot. */
   readonly restored: RestoredFrom | null;
@@ -228,7 +228,10 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/** Whether `--initial-cluster` replaces the stored list. It never does after a restore or a change of start mode. */
+/**
+ * Whether `--initial-cluster` replaces the stored member list. It does so only before the cluster has formed, and not
+ * if the directory was restored from a snapshot or the operator has switched between --init and --join.
+ */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;

@@ -27,7 +27,7 @@ function pathsUpFrom(directory: string): readonly string[] {
   return paths;
 }
 
-/** Returns the directories that lead only to the log, which may be on a separate disk. */
+/** Returns the log directory and those of its ancestors that are not above the data. The log may have its own disk. */
 function logOnlyPaths(dataDir: string): readonly string[] {
   const shared = pathsUpFrom(dataDir);
   return pathsUpFrom(join(dataDir, "wal")).filter((path) => !shared.includes(path));
@@ -71,8 +71,8 @@ export function remarksOnMounts(dataDir: string, tables: MountTables = readMount
 }
 
 /**
- * Returns the paths above a cluster that `npm start` created in the working directory. They need no markers, because
- * the command can only be run there while their disks are mounted.
+ * If the node belongs to a cluster that `npm start` created, returns the working directory and its ancestors. They need
+ * no markers, because the command can only be run there while their disks are mounted.
  */
 function pathsAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);

@@ -8,7 +8,10 @@ function pathIn(dataDir: string): string {
   return join(dataDir, "floors.json");
 }
 
-/** Reads the other members' watermarks (R27). A missing or damaged file is harmless, and yields an empty list. */
+/**
+ * Reads how far each other member's log is known to have reached. These watermarks expose a member that restarts from
+ * an old copy of its data (R27). A missing or damaged file is harmless, and yields an empty list.
+ */
 export function readWatermarks(dataDir: string): readonly LogFloor[] {
   try {
     const { fields, isChecked } = parseCheckedJson(readFileSync(pathIn(dataDir), "utf8"));

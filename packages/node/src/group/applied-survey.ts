@@ -5,7 +5,7 @@ import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, RaftStatus, ReadGrant, ServerId } from "raft-ts";
 import { dataMembers } from "./replica/hash-reports.js";
 
-/** Client reads are numbered from 1, so this id is free. */
+/** The id of the read that this class requests itself. Client reads are numbered from 1. */
 const OWN_READ_ID = 0;
 /** The first round number is random, below this limit, so a late response to an earlier process matches no round. */
 const FIRST_ROUND_MAX = 2 ** 47;
@@ -34,9 +34,10 @@ export interface SurveyOutcome {
 /**
  * Lets a read skip the wait for committed entries that no member has applied yet (R29).
  *
- * No client learns of an entry until some server has applied it (C8). A survey asks the other members how far they have
- * applied. If none was ahead of this store when a read arrived, the store already has everything that the read must
- * see. This is usually the case during a large deletion, because all members apply it slowly at the same time.
+ * A linearizable read normally waits until the local store has applied the read index. However, no client learns of an
+ * entry until some server has applied it (C8). A survey therefore asks the other members how far they have applied, in
+ * numbered rounds. If no member was ahead of this store when a read arrived, the store already has everything that the
+ * read must see. This is usually the case during a large deletion, which all members apply slowly at the same time.
  */
 export class AppliedSurvey {
   readonly #options: AppliedSurveyOptions;
@@ -56,12 +57,18 @@ export class AppliedSurvey {
     return this.#nextRound;
   }
 
-  /** An upper bound on the index applied before the last restart, or null. A restart rolls the store back (S3). */
+  /**
+   * The first read index obtained since this process started, or null. A restart rolls the store back to its checkpoint
+   * (S3), and this index is an upper bound on what the store had applied before the restart.
+   */
   get firstReadIndex(): LogIndex | null {
     return this.#firstReadIndex;
   }
 
-  /** Requests the first read index early. An index obtained during a large deletion would include the deletion. */
+  /**
+   * Requests `firstReadIndex` as soon as a leader is known. If it were requested only during a slow entry, it would
+   * include that entry, and surveys would fail until the entry is applied.
+   */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;
     if (this.#options.standing().leader === null) return;
@@ -69,7 +76,7 @@ export class AppliedSurvey {
     this.#options.read(OWN_READ_ID);
   }
 
-  /** Records the first read index. A lease's grant is ignored, because nothing here rechecks the lease (R19). */
+  /** Records the first read index. An index based on a leader lease is ignored, as the lease may have expired (R19). */
   granted({ index, leaseEndMicros }: ReadGrant): void {
     if (leaseEndMicros === null) this.#firstReadIndex ??= index;
   }
@@ -78,7 +85,7 @@ export class AppliedSurvey {
     if (readId === OWN_READ_ID) this.#isReading = false;
   }
 
-  /** Starts a round, unless it is certain to fail. */
+  /** Starts a round, unless a member cannot be asked or is already known to be ahead of this store. */
   ask(): void {
     const { applied, group, mayAsk, send, standing } = this.#options;
     const others = this.#others(standing());
@@ -102,14 +109,17 @@ export class AppliedSurvey {
     }
   }
 
-  /** Returns null unless the responses prove that no member was ahead. The result expires with the event-loop turn. */
+  /**
+   * Returns null unless the responses prove that no member was ahead. The result is valid only in this event-loop turn.
+   */
   outcome(): SurveyOutcome | null {
     const now = this.#options.standing();
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = now;
     if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
-    // The last applied entry must be from the current term, so that the next entry comes from the current leader. That
-    // leader's response then proves that only current members have received the next entry.
+    // A new member, which this survey did not ask, must not have received any later entry. If the last applied entry is
+    // from the current term, later entries come from the current leader. The leader's response includes the index of
+    // its latest configuration, so it would reveal a new member.
     if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
       return null;
     let round = Infinity;
@@ -121,14 +131,14 @@ export class AppliedSurvey {
     return { round, term };
   }
 
-  /** Returns the value for `SurveyResponse.index`, or null if it is not known yet. */
+  /** Returns the index to report in a survey, or null if unknown. It is at least any index this server ever applied. */
   #bound({ configurationIndex }: SurveyStatus): LogIndex | null {
     const applied = this.#options.applied();
     if (applied === null || this.#firstReadIndex === null) return null;
     return logIndex(Math.max(applied.index, this.#firstReadIndex, configurationIndex));
   }
 
-  /** Learners are included, because they serve reads too. */
+  /** Returns the members to survey. Learners are included, because they serve reads too. */
   #others({ configuration }: SurveyStatus): ServerId[] {
     return dataMembers(configuration).filter((member) => member !== this.#options.self);
   }

@@ -7,17 +7,19 @@ import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
 /** A member is throttled only if it lags by more entries than this. A closer member may be needed for a quorum. */
 const FAR_ENTRIES = 20_000;
-/** The gap should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, which closes it in 200 seconds. */
+/** The lag should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, which removes it in 200 seconds. */
 const PROGRESS_MS = 4_000;
 const PROGRESS_PART = 0.02;
-/** The throttle is tightened when the gap shrinks this many times faster than required. */
+/** The throttle is tightened when the lag shrinks this many times faster than required. */
 const EASY_FACTOR = 2;
 /** Appends wait while more entries than this are unapplied. Fetching more would only burden the leader. */
 const UNAPPLIED_MAX = 8_192;
 const APPLY_WAIT_MS = 5;
 /** The most bytes of appends to process in one event-loop turn. This amount takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
-/** This limit exceeds any leader's in-flight window. The leader resends appends that are dropped beyond it (C7). */
+/**
+ * Appends beyond this limit are dropped, and the leader resends them (C7). It exceeds any leader's in-flight window.
+ */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
@@ -30,9 +32,12 @@ export interface CatchUpOptions {
 }
 
 /**
- * Throttles appends on a member that is far behind. Appends reach the core as `CpuThrottle` allows, and no faster than
- * entries are applied. This leaves CPU for clients on a shared machine and spares the leader needless disk reads. If
- * commits depend on this member, client writes stall, the machine goes idle and the throttle opens.
+ * Throttles appends on a member that is far behind. Appends are held in a queue, and reach the Raft core as
+ * `CpuThrottle` allows and no faster than entries are applied. This leaves CPU for clients on a shared machine and
+ * spares the leader needless disk reads.
+ *
+ * The throttle only slows a member on a busy machine. If a quorum needs this member, client writes stall, the machine
+ * goes idle, and the member catches up at full speed.
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
@@ -53,7 +58,7 @@ export class CatchUp {
     this.#take = take;
   }
 
-  /** Returns true if the message was held for `take` or dropped. Once an append is held, later ones queue behind it. */
+  /** Returns true if the message was queued or dropped, and false if the caller must process it now. */
   holds(message: PeerMessage): boolean {
     const last = this.#held.at(-1);
     if (last !== undefined && last.from === message.from) this.#heardMs = performance.now();
@@ -89,7 +94,7 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#held;
     if (first === undefined) return;
-    // The leader is silent, and its held appends would count as heartbeats and delay an election (R4).
+    // If the leader has gone silent, drop its held appends. They would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
       if (this.#seemsSilent) {
         this.drop();
@@ -129,7 +134,8 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // A malformed append is resent by the leader. If it then arrives unthrottled, the connection is closed (C6).
+      // The append is malformed. The leader will resend it, and if the copy is processed without being held, the same
+      // error closes the connection (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }

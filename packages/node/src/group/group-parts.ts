@@ -56,7 +56,7 @@ export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"
   readonly isStopped: () => boolean;
   readonly schedule: () => void;
   readonly step: (event: RaftEvent<LogProposal>) => void;
-  /** Passes a message that was held back to the Raft core. */
+  /** Passes an append that `CatchUp` delayed to the Raft core. */
   readonly receive: (message: PeerMessage) => void;
   readonly onPersisted: (write: StorageWrite) => void;
   /** Called when a snapshot that covers the log up to `index` has been installed. */

@@ -103,7 +103,7 @@ export class Group {
     return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
   }
 
-  /** The number of ticks that may pass before anything in the group needs one. */
+  /** The number of ticks for which the node's timer may sleep before this group has work to do. */
   get idleTicks(): number {
     const { duties, reads, writes } = this.#parts;
     const isBusy =
@@ -180,7 +180,8 @@ export class Group {
    */
   receive(frame: PeerFrame): void {
     if (this.#stopped) return;
-    // Read the clock only now, so that this server's promise not to vote never starts before the message came (R19).
+    // With leader leases, a follower refuses to vote for a fixed time after each message from the leader. The clock is
+    // read here so that this period never starts before the message arrived (R19).
     const nowMicros = monotonicMicros();
     for (const received of frame.messages)
       if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
@@ -213,7 +214,8 @@ export class Group {
       catchUp.connectionLost(event.peer);
       this.healing?.connectionLost(event.peer);
     }
-    // These events usually leave the core idle. A turn for each would cost a follower three turns per batch.
+    // These events usually leave the core with nothing to do. Scheduling a turn after each of them would cost a
+    // follower three turns per batch of entries.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }
@@ -223,7 +225,7 @@ export class Group {
     return this.#stopped ? null : this.#parts.checkpointer.now();
   }
 
-  /** Transfers leadership (§3.10), unless a transfer is running: refusing a second one would look like a failure. */
+  /** Transfers leadership (§3.10). Does nothing during a transfer, as the core would refuse and log a second one. */
   handOver(): void {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
   }

@@ -16,10 +16,10 @@ import { Upkeep } from "./upkeep/upkeep.js";
 import { entryBytes } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 
-/** The most compactions within one retention period. */
+/** History is compacted at most this many times per `historyKeepMs`. */
 const COMPACTIONS_PER_KEEP = 20;
 
-/** A command that the leader proposes by itself. It needs no admission permit (C2) and has no deadline. */
+/** A command that the leader itself proposes. Unlike a client's, it has no deadline and bypasses admission (C2). */
 class OwnProposal implements LogProposal {
   readonly bytes: number;
   readonly command: Command;
@@ -64,18 +64,21 @@ export interface LeaderDutiesOptions {
 }
 
 /**
- * The leader's background work. The leader stamps its entries with the log time (F5), and proposes entries to:
- * - advance the clock when a lease or session is due to expire,
+ * The leader's background work. The leader stamps each entry with the log time, a replicated clock by which leases and
+ * sessions expire (F5). It also proposes entries to:
+ * - advance the log time when a lease or session is due to expire,
  * - replicate its settings, and raise the log format once every member supports a newer one,
  * - compact old history, start hash checks, expire keys and trim streams.
  */
 export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
   readonly #clock = new LogClock();
-  /** The no-op that started this term, or null once it is applied. The leader's own proposals wait for that. */
+  /** The no-op that started this term, or null once it is applied. Until then the leader proposes nothing itself. */
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
-  /** Caches the settings last found up to date. Comparing on every call would take a sixth of an idle leader's CPU. */
+  /**
+   * The replicated settings that last matched this node's. Comparing each time would take 1/6 of an idle leader's CPU.
+   */
   #settled: Settings | null = null;
   /** The leader's own proposal in flight. It is cleared when leadership is lost, because no result may ever arrive. */
   #proposed: LogProposal | null = null;
@@ -165,7 +168,7 @@ export class LeaderDuties {
     return proposal;
   }
 
-  /** True while a background scan is running. The next tick after the scan proposes its result. */
+  /** True while a scan for expired keys or for streams to trim is running. The next tick proposes its result. */
   get isScanning(): boolean {
     return this.#upkeep?.isScanning === true;
   }
@@ -214,7 +217,9 @@ export class LeaderDuties {
   }
 }
 
-/** `streamsMax` is replicated only if it differs from the current value and the log format supports it (F10). */
+/**
+ * Returns the settings to replicate. `streamsMax` is included only if it has changed and the log format has it (F10).
+ */
 function settingsOf({ streamsMax, ...older }: Partial<Settings>, inForce: Settings): Partial<Settings> {
   if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return older;
   return streamsMax === (inForce.streamsMax ?? DEFAULT_STREAMS_MAX) ? older : { ...older, streamsMax };

@@ -79,7 +79,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
     ...storeBufferSizes(),
-    // A newer format does not mean that the store is broken, so the format error is reported instead.
+    // If the store failed because it met a newer format, it is not broken, so report the format error itself.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),
     onNotRemoved: ({ message }: Error) =>

@@ -30,7 +30,10 @@ export interface ReadRequest {
   refused(isLate?: boolean): void;
 }
 
-/** The ids of one turn's ordinary reads and majority-only reads. An id is null if there were no such reads. */
+/**
+ * The ids for the reads that arrived in one event-loop turn, or null where there were none. A leader lease may confirm
+ * the reads under `readId`, but only a majority may confirm those under `byMajorityId`.
+ */
 export interface TurnOfReads {
   readonly readId: number | null;
   readonly byMajorityId: number | null;
@@ -48,11 +51,11 @@ export interface PendingReadsOptions {
   readonly leaseHolds: (grant: ReadGrant) => boolean;
   /** Without this, every read waits until its index has been applied. */
   readonly unapplied?: UnappliedEntries;
-  /** The survey runs only while `unapplied` reports that the store is making no progress. */
+  /** Asks the other members how far they have applied (R29). It is used only while the store is making no progress. */
   readonly survey?: AppliedSurvey;
 }
 
-/** Reads that were granted together. */
+/** Reads that received their read index together. */
 interface GrantedReads {
   readonly grant: ReadGrant;
   /** The first survey round that started after these reads arrived. */
@@ -60,7 +63,7 @@ interface GrantedReads {
   reads: ReadRequest[];
 }
 
-/** Queues linearizable reads. The reads of one turn share a read id, and waiting reads share a quorum round (R18). */
+/** Queues linearizable reads. The reads of one event-loop turn share a read id, and so a quorum round (R18). */
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
   readonly #unapplied: UnappliedEntries | null;

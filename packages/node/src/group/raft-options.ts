@@ -22,15 +22,17 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
       3 * heartbeatTicks,
       Math.round(options.electionTimeoutMs / options.tickMs),
     ),
-    // Writes that timed out hold no permit but are still uncommitted, so this exceeds the in-flight limit (C2).
+    // This is twice the limit on writes in flight, because a write that has timed out no longer counts as in flight but
+    // is still uncommitted (C2).
     uncommittedBytesMax: 2 * inflightBytesMax(options),
   };
 }
 
 /**
- * Returns how many ticks of its first election timeout a server skips. A server in term 0 has no leader to wait for, so
- * only the random part remains. If a leader does exist, the pre-vote fails harmlessly (R4). At most the default timeout
- * is skipped, so a server with a longer timeout still campaigns later than the others.
+ * Returns how many ticks of its first election timeout a server skips, so that a new cluster elects a leader quickly. A
+ * server in term 0 has no leader to wait for, so it waits only for the random part of the timeout. If a leader does
+ * exist, the pre-vote fails harmlessly (R4). At most the default timeout is skipped, so a server with a longer timeout
+ * still campaigns later than the others.
  */
 export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { hardState }: RaftRestart): number {
   if (hardState.currentTerm > 0) return 0;
@@ -40,7 +42,7 @@ export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { hardS
 /** A server's Raft timings, rounded to whole ticks. */
 export interface Pace {
   readonly tickMs: number;
-  /** An idle leader runs this many ticks at a time. */
+  /** An idle leader sleeps for this many ticks, and then runs them all at once. */
   readonly napTicks: number;
   readonly heartbeatMs: number;
   /** The lower bound of the randomized election timeout. */
@@ -60,7 +62,7 @@ export function paceOf({ tickMs }: NodeOptions, raft: RaftOptions): Pace {
 export function idleTicksOf(status: RaftStatus, { heartbeatMs, napTicks, tickMs }: Pace): number {
   const { electionElapsedTicks, electionTimeoutTicks, leader, role, transfer } = status;
   if (role === "leader") return transfer === null ? napTicks : 1;
-  // Once heartbeats are missing, every tick counts, so that the followers' random timeouts stay apart.
+  // When heartbeats are overdue, wake for every tick. Longer sleeps could make followers time out together.
   if (leader === null || electionElapsedTicks * tickMs > 2 * heartbeatMs) return 1;
   // Heartbeats wake a follower, so its own timer matters only when they stop.
   return Math.min(3 * napTicks, electionTimeoutTicks - electionElapsedTicks);

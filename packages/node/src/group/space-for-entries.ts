@@ -10,9 +10,11 @@ export interface SpaceForEntries {
 
 /**
  * Whether a server with a full disk must drop this append, so that it never acknowledges entries it cannot store (W12).
- * No-op and configuration entries are accepted, because they are small, and because reads and elections need them. An
- * empty append is dropped, since a reply would make the leader resend its whole window. Once there is space again, the
- * append that follows the next heartbeat resumes replication (R12).
+ * - An append with a client command is dropped.
+ * - An append of only no-op and configuration entries is accepted: they are small, and reads and elections need them.
+ * - An empty append is dropped, since a reply would make the leader resend all of its unacknowledged entries.
+ *
+ * Once there is space again, the append that follows the next heartbeat resumes replication (R12).
  * @throws {FrameError} if the entries are malformed.
  */
 export function needsRoom(entries: Buffer): boolean {

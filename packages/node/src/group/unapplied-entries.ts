@@ -46,8 +46,8 @@ export interface UnappliedEntriesOptions {
  *
  * Another node may already have applied those entries and answered clients. A read may therefore bypass the entries
  * only if they cannot change its result. That is true for a get of a key that they do not touch, and for a read at an
- * existing revision. A range or transaction at the latest revision needs an `AppliedSurvey` instead, because its reply
- * includes the revision number, at which the client may then read other keys.
+ * existing revision. It is not true for a range or transaction at the latest revision: the reply includes the revision
+ * number, and the client may then read any other key at that revision. Such reads rely on `AppliedSurvey` instead.
  */
 export class UnappliedEntries {
   readonly #options: UnappliedEntriesOptions;
@@ -60,7 +60,7 @@ export class UnappliedEntries {
     this.#options = options;
   }
 
-  /** Returns whether the store has made no progress since the last tick. Only then are entries decoded. */
+  /** Returns whether the store has made no progress since the last tick. Reads bypass entries only while that is so. */
   tick(): boolean {
     const appliedIndex = this.#options.store()?.applied.index ?? -1;
     if (appliedIndex === this.#appliedIndex) return true;
@@ -69,7 +69,7 @@ export class UnappliedEntries {
     return false;
   }
 
-  /** Returns a test for which reads at `index` may proceed in this event-loop turn, or null if no read may. */
+  /** Returns a predicate that says whether a read with read index `index` may be served now, or null if none may. */
   passing(index: LogIndex): ((subject: ReadSubject | null) => boolean) | null {
     if (this.#appliedIndex < 0) return null;
     const store = this.#options.store();
@@ -103,7 +103,7 @@ export class UnappliedEntries {
   }
 }
 
-/** Returns the key's lease, or null if the key cannot be read. On null, the client's read waits and fails later. */
+/** Returns the key's lease, 0 if it has none, or null if the store throws. On null, the read does not bypass. */
 function leaseOf(store: Pick<Store, "get">, key: Uint8Array): number | null {
   try {
     return store.get(key)?.lease ?? 0;
@@ -151,7 +151,7 @@ class PossibleChanges {
     return this.#expires || this.#revoked.size > 0;
   }
 
-  /** Whether the entries may end this lease. An entry that moves a key to another lease is detected by `has`. */
+  /** Whether the entries may revoke or expire this lease. 0 is no lease, and null is an unknown lease. */
   endsLease(lease: number | null): boolean {
     return lease === null || this.#revoked.has(lease) || (lease !== 0 && this.#expires);
   }

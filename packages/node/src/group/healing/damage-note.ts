@@ -8,8 +8,10 @@ function pathIn(directory: string): string {
 }
 
 /**
- * Records the damage, so that the store does not serve after a restart (S12). The note names the store's generation (0
- * if unknown). Installing a snapshot changes the generation, which voids the note. Returns false if the disk is full.
+ * Records the damage in a note, so that the store does not serve after a restart (S12). Returns false if the disk is
+ * full.
+ * @param generation identifies the damaged store, or 0 if unknown. A store installed from a snapshot has a new
+ * generation, so the note does not apply to that store.
  */
 export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): boolean {
   const { expected, file, found } = damage;

@@ -23,7 +23,7 @@ export interface HealingOptions {
   readonly applier: Applies;
   readonly snapshots: GroupSnapshots;
   readonly idleMs: number;
-  /** After this many healings, further damage is fatal. */
+  /** The most times that the store may be replaced while the process runs. Further damage is fatal. */
   readonly healingsMax: number;
   readonly logger: Logger;
   readonly step: (event: RaftEvent<LogProposal>) => void;
@@ -51,7 +51,7 @@ export class Healing {
   #isInstalling = false;
   #beganMs = 0;
   #remindedMs = 0;
-  /** When to try writing the damage note, or Infinity once it is on disk. */
+  /** When to retry writing `damaged.json`, or Infinity once the file is on disk. */
   #noteAtMs = Infinity;
   #healed = 0;
 
@@ -161,8 +161,9 @@ export class Healing {
   }
 
   /**
-   * Writes the damage note. A full disk is not fatal, because the cluster may need this server's vote (R26). If the
-   * node restarts without the note, it finds the damage again, since every read is verified (S11).
+   * Records the damage in `damaged.json`, so that it is known after a restart. A full disk is not fatal, because the
+   * cluster may need this server's vote (R26). If the node restarts without the file, it finds the damage again, since
+   * every read is verified (S11).
    */
   #note(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
@@ -171,7 +172,7 @@ export class Healing {
     return isSaved;
   }
 
-  /** A snapshot below this index would undo writes that readers have seen, or leave a gap before the log. */
+  /** Returns the lowest usable snapshot index. A lower one would undo visible writes, or leave a gap before the log. */
   #leastIndex(): LogIndex {
     const { applier, raft, replica } = this.#options;
     return logIndex(Math.max(raft.status().appliedIndex, applier.appliedIndex, replica.appliedIndex));
@@ -184,7 +185,7 @@ export class Healing {
 
   #ask(nowMs: number): void {
     const { snapshots } = this.#options;
-    // Do not give up on the source while its chunks are only waiting for this node's disk.
+    // Chunks that wait for this node's own disk are not the sender's fault, so do not switch to another member.
     if (snapshots.isTakingIn) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);

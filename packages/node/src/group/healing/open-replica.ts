@@ -19,7 +19,7 @@ export interface OpenReplicaOptions {
 
 /**
  * Opens a group's store. A store that is damaged, or was marked as damaged before the restart, stays closed until a
- * snapshot replaces it (S12). A node that cannot heal ignores the mark and tries to open the store.
+ * snapshot from another member replaces it (S12). If `mayHeal` is false, the mark is ignored.
  * @throws {StoreCorruptError} if the store is damaged and cannot be healed.
  */
 export async function openReplica(options: OpenReplicaOptions): Promise<Replica> {
@@ -38,7 +38,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<Replica>
 
 async function openIntact(options: OpenReplicaOptions): Promise<Replica> {
   const { directory, mayHeal, logBase, logFormat, storeOptions } = options;
-  // This may finish installing a leader's snapshot, which makes an existing damage note obsolete.
+  // This may finish installing a leader's snapshot, so it must come before the check for recorded damage.
   await settleSnapshot(directory, logBase);
   const generation = (await peekCheckpoint(directory))?.generation ?? null;
   const noted = readDamageNote(directory, generation);

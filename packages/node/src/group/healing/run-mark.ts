@@ -8,7 +8,7 @@ import { OpeningLines } from "../../log-lines/opening-lines.js";
 
 /** The time limit for verifying LevelDB's tables at startup after a crash. */
 const VERIFY_MS = 1_000;
-/** If a run that skipped some tables crashes within this time, the next start verifies all tables. */
+/** If `VERIFY_MS` cut the verification short and the node crashes within this time, the next start has no limit. */
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =

@@ -3,12 +3,12 @@ import type { MembersView } from "./view.js";
 
 /** A learner keeps up once `LastCheck.kept` reaches this number. */
 const CHECKS = 5;
-/** A learner that stays slightly behind for this many checks also counts as keeping up, over a slow link or disk. */
+/** A learner also keeps up once `LastCheck.near` reaches this number. Over a slow link it always lags slightly. */
 const CHECKS_NEAR = 50;
 
 interface LastCheck {
   readonly lastIndex: number;
-  /** The number of consecutive checks in which the learner had reached the previous check's last index. */
+  /** The number of checks in a row at which the learner had all entries that the leader had at the check before. */
   readonly kept: number;
   /** The number of consecutive checks in which the learner was at most `lagMax` entries behind. */
   readonly near: number;

@@ -9,7 +9,7 @@ export interface LeasesChange {
   readonly lease: LeaseSettings | null;
 }
 
-/** From this log format on, all members keep the promise not to vote that leader leases depend on. */
+/** Leader leases need followers that refuse to vote while a lease runs. This is the first log format to ensure that. */
 const LEASES_FORMAT = 3;
 
 /** The current log format, and the newest that every member supports. Each is null while it is unknown. */

@@ -78,7 +78,7 @@ export class Members {
   readonly #options: MembersOptions;
   #queue: QueuedRequest[] = [];
   #active: ActiveRequest | null = null;
-  /** These requesters get the member list once the configuration is committed. */
+  /** The requesters that are waiting for the member list. They get it once the configuration is committed. */
   readonly #listers: MembersRequester[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #learners = new LearnerProgress();
@@ -134,7 +134,7 @@ export class Members {
   /** Must be called at the end of every turn of the group's loop. */
   observe(): void {
     const { onConfiguration, raft } = this.#options;
-    // Lists are answered first, because `#settle` may start the next change.
+    // Answer the requests for the member list first, because `#settle` may start the next change.
     this.#answerListers();
     this.#settle();
     const { configuration, configurationIndex } = raft;
@@ -195,7 +195,8 @@ export class Members {
     while (this.#active === null) {
       const [request] = this.#queue;
       if (request === undefined) return;
-      // Wait for the commit. Otherwise a retried change would be reported as done, yet could still be truncated (C8).
+      // Start no change until the current configuration is committed. If a client retried the uncommitted change, the
+      // retry would be reported as done, although the entry could still be truncated (C8).
       if (request.operation.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
       this.#queue.shift();
       this.#begin(request);
@@ -370,12 +371,12 @@ export class Members {
     );
   }
 
-  /** Queues the next automatic binding or promotion. A change that is not possible yet is tried at a later check. */
+  /** Queues one automatic change: making a newly connected node a learner ("bind"), or promoting a learner. */
   #queueAutomaticChange(): void {
     const view = this.#view();
     this.#learners.check(view);
     for (const { id, name, willVote } of view.directory.members) {
-      // A member can lose its id again if its binding is truncated (R21), so every check looks for unbound members.
+      // A member has no server id until it is bound. It loses the id again if that entry is truncated (R21).
       const answered = id === null ? this.#options.places.answered(name) : null;
       const binding: Operation | null = answered === null ? null : { kind: "bind", name, ...answered };
       const isReady = id !== null && willVote && this.#learners.keepsUp(id);

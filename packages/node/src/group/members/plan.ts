@@ -6,7 +6,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { roleOf } from "./view.js";
 import type { MembersView } from "./view.js";
 
-/** The number of removed server ids that are remembered. A server removed earlier is rejected as unknown instead. */
+/** The most ids of removed servers that are remembered. A server whose id was dropped is rejected as unknown. */
 const REMOVED_MAX = 256;
 
 /** Binds an added member's name to the id of the server that answered at its address (R25). */
@@ -103,7 +103,8 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
 
 function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
   if (entry.peer === peer) return DONE;
-  // Two members that swapped addresses are updated one at a time, so they briefly share an address.
+  // An address that is listed for another member is normally refused. It is allowed if this member really runs there,
+  // because two members that swapped addresses can only be updated one at a time.
   const runsThere = entry.id !== null && view.runsAt(entry.id) === peer;
   const taken = runsThere ? null : takenBy(peer, view);
   if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);
@@ -139,7 +140,10 @@ export function removalOf(id: ServerId, { directory }: MembersView): MembershipC
   return { members: [{ kind: "remove", id }], joint: "auto", directory: { members, removed } };
 }
 
-/** Returns why these voters are unsafe, or null. `force` skips the liveness check but not the witness limit (R24). */
+/**
+ * Returns why this set of voters is unsafe, or null. A majority must be alive, unless `force` is set. Witnesses must
+ * always be fewer than half (R24).
+ */
 function riskOf(
   voters: readonly ServerId[],
   witnessIds: readonly ServerId[],

@@ -18,7 +18,7 @@ export interface Answered {
 
 /** The members' addresses and versions, as learned from handshakes. */
 export interface KnownMembers {
-  /** Returns the founding members, for configurations that have no directory. */
+  /** Returns the founding members. They are used until a configuration has its own member list (`directory`). */
   entries(): readonly MemberEntry[];
   /** Returns the client address that a member last advertised. */
   member(id: string): { readonly client: string | null } | null;

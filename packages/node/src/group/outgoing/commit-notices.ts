@@ -3,15 +3,16 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 type CommitNotice = Extract<Message, { readonly kind: "commitNotice" }>;
 
-/** The delay of a notice under load, which means that appends are less than this time apart. */
+/** The delay of a notice under load, that is, when appends are sent less than this time apart. */
 const BUSY_DELAY_MS = 10;
 /** The delay of a notice at other times. */
 const IDLE_DELAY_MS = 1;
 
 /**
- * Delays commit notices, because the next append usually carries the same commit index. Under load this saves each
- * follower one frame and one event-loop turn per batch. The cost is that watches and serializable reads on a follower
- * see a write slightly later. A linearizable read flushes the notice at once.
+ * Delays commit notices, the messages that give a follower the new commit index. The next append usually carries the
+ * same index, which makes the notice unnecessary. Under load this saves each follower one frame and one event-loop turn
+ * per batch. The cost is that watches and serializable reads on a follower see a write slightly later. A linearizable
+ * read flushes the notice at once.
  */
 export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
@@ -75,7 +76,7 @@ function isNotice({ kind }: Message): boolean {
   return kind === "commitNotice";
 }
 
-/** An append from a later term also replaces the notice, because the sender's commit index never decreases. */
+/** Whether `message` is an append that carries the held notice's commit index, in the same term or a later one. */
 function replaces(message: Message, held: CommitNotice): boolean {
   return (
     message.kind === "appendRequest" && message.term >= held.term && message.commitIndex >= held.commitIndex

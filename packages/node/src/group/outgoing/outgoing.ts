@@ -25,7 +25,7 @@ export interface OutgoingOptions {
   readonly nowMs?: () => number;
 }
 
-/** Messages for one peer and one lane that will be sent as one frame. */
+/** Messages that will be sent as one frame, to one peer and over one of its connections ("lanes"). */
 interface Batch {
   readonly peer: ServerId;
   readonly lane: Lane;
@@ -76,7 +76,10 @@ export class Outgoing {
     this.#send(this.#notices.sift(leaving));
   }
 
-  /** An empty append must not overtake queued appends. Dropping it early keeps it from replacing a commit notice. */
+  /**
+   * Whether this is an empty append that would overtake appends queued for a disk read. Such an append is dropped. That
+   * must happen before `CommitNotices` sees it and discards a held notice in its favour.
+   */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
     return this.#waitingFor(message.to) > 0;
@@ -119,13 +122,14 @@ export class Outgoing {
 
   #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
     if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
-    // A control message other than a heartbeat may depend on the held entries, so send those entries first.
+    // Appends that are being held for this peer go first, because a control message may depend on their entries.
+    // Heartbeats do not, and have `mayWait` set.
     if (lane === "control" && !mayWait) this.#release(peer);
     this.#emit(peer, lane, wire);
   }
 
   #emit(peer: ServerId, lane: Lane, wire: readonly WirePeerMessage[]): void {
-    // The follower would reject an append that overtook the held ones.
+    // Send the peer's held appends first, because the follower would reject an append that overtook them.
     if (lane === "bulk") this.#release(peer);
     this.#options.send(peer, lane, encodePeerFrame(this.#options.group, wire));
   }

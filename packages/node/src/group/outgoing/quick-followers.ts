@@ -2,7 +2,7 @@ import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } 
 import { performance } from "@raftkv/protocol/timers";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
-/** If appends are further apart than this, delaying one would not merge it with the next. */
+/** No follower is spare if appends are further apart than this, since a delayed append would still be sent alone. */
 const APPEND_GAP_MS_MAX = 10;
 /** A follower that served a linearizable read within this time is never spare, since it may read again. */
 const READERS_MS = 1_000;
@@ -14,10 +14,11 @@ export interface QuickFollowersOptions {
 
 /**
  * Picks the "quick" followers: the fastest ones, just enough to form a majority with the leader. The other followers
- * are "spare", because delaying their appends does not delay a commit. If a spare follower overtakes a quick one, the
- * two swap roles. Nobody is spare during joint consensus (§4.3).
+ * are "spare": their appends can be delayed and merged without delaying a commit. If a spare follower overtakes a quick
+ * one, the two swap roles. No follower is spare during joint consensus (§4.3).
  *
- * A witness is never quick, because it might then have to relay entries that no other data member has (R24).
+ * A witness is never quick. Otherwise committed entries could exist only on the leader and the witness, and if the
+ * leader failed, the witness would have to pass them on to a data member (R24).
  */
 export class QuickFollowers {
   readonly #options: QuickFollowersOptions;

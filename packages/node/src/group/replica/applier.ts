@@ -135,7 +135,8 @@ export class Applier implements Applies {
         const committed = this.#commitIndex;
         await this.#applyNext();
         if (this.#appliedIndex >= this.#commitIndex || this.#held) return;
-        // Yield to the event loop only if the batch left a backlog. Entries committed meanwhile are applied at once.
+        // If the batch was too small for the entries that were already committed, let other work run before the next
+        // batch. Entries that were committed during the batch are applied without yielding.
         if (this.#appliedIndex < committed) await nextTurn();
       }
     } finally {

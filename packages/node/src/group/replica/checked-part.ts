@@ -2,9 +2,9 @@ import { isUtf8 } from "node:buffer";
 import type { KeysPart } from "@raftkv/store";
 
 /**
- * The size of one hash check, about a minute of reading by default. History cannot be garbage-collected during a check,
- * so a large store is compared in parts, each at its own log index. A new version may change these limits, since only
- * members of the same version compare hashes.
+ * The most data that one hash check covers, about a minute of reading by default. Old revisions cannot be
+ * garbage-collected during a check, so the replicas of a large store are compared one key range ("part") at a time. A
+ * new raftkv version may change these limits, since only members of the same version compare hashes.
  */
 export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
 

@@ -69,8 +69,9 @@ interface OwnCheck {
  * as of that entry and sends the hash to the others. A replica that differs from the majority of the data voters stops
  * permanently.
  *
- * Each entry covers one part of the key space, so that a check is short and holds back little history. A round of
- * entries covers all keys. With an older log format, a single entry covers all keys.
+ * Old revisions cannot be garbage-collected during a check. To keep checks short, each covers only one key range,
+ * called a part. A round is a series of checks that covers all keys. With an older log format, one check covers all
+ * keys.
  */
 export class HashChecks {
   readonly #options: HashChecksOptions;
@@ -102,7 +103,8 @@ export class HashChecks {
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // Ignore members that were removed or already found to differ, since no later check may come to clear the tie.
+    // A tie raises the alarm while its hashes still conflict. Members that were since removed or found to differ are
+    // left out, because there may never be another check to clear the tie.
     const left = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
@@ -254,7 +256,7 @@ export class HashChecks {
     if (found === undefined) return;
     const verdict = this.#reports.verdict(index, dataVoters(configuration()));
     const latest = index === this.#own?.index ? this.#own : null;
-    // A late report for an older check can identify a wrong replica, but a tie only counts in the latest check.
+    // A tie is reported only for the latest check. A majority verdict is acted on for an older check too.
     if (verdict.kind === "open" || (verdict.kind === "tie" && latest === null)) return;
     const where = latest?.where ?? "";
     if (verdict.kind === "tie") {
@@ -298,7 +300,9 @@ export class HashChecks {
     }
   }
 
-  /** One matching part says nothing about the others, so only a complete matching round clears the alarm. */
+  /**
+   * Records whether all members agree on this part. The alarm is cleared only if they agreed on every part of a round.
+   */
   #conclude(latest: OwnCheck, right: string): void {
     const known = this.#reports.at(latest.index);
     latest.isAgreed = this.#others().every((server) => known.get(server) === right);

@@ -64,7 +64,7 @@ export class LogCompaction {
     );
   }
 
-  /** Deletes leftover segments below the log's base now, since a full disk may see no further compaction (W12). */
+  /** On a full disk, deletes leftover segments below the log's base now, rather than at the next compaction (W12). */
   async #makeRoom(): Promise<void> {
     const { group, hasSpare, log, raft } = this.#options;
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;

@@ -67,7 +67,8 @@ function demandOwnLog(
   { membersIndex, name, serverId: own }: NodeRecord,
   { configuration, index }: { readonly configuration: Configuration; readonly index: number },
 ): void {
-  // A joining node replays configurations from before it joined, in which another server may have had its name.
+  // Skip a configuration that is older than node.json's member list. A joining node replays configurations from before
+  // it joined, in which another server may have had its name.
   if (index < membersIndex) return;
   const { directory = null, voters } = configuration;
   // The founding configuration lists voters but no names. A joining node starts with an empty configuration.

@@ -1,4 +1,4 @@
-/** After a late timer, a sender may catch up on at most this much time in one burst. */
+/** A sender that was delayed may make up for at most this many milliseconds of unused bandwidth in one burst. */
 const BURST_MS = 50;
 
 /** A rate limiter in bytes per second, shared by several senders. */

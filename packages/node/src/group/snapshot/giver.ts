@@ -4,7 +4,10 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/** The term that marks the messages of a snapshot for healing. Older versions ignore them, as no leader has term 0. */
+/**
+ * The term in the messages of a snapshot that a member requested to replace its damaged store. No leader has term 0, so
+ * older raftkv versions ignore these messages.
+ */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */

@@ -9,7 +9,7 @@ import { ASKED } from "./giver.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
-/** During a long transfer, the CPU throttle is loosened a little at this interval. */
+/** During a transfer, the CPU throttle is loosened a little at this interval, so that a busy machine still finishes. */
 const HURRY_MS = 15_000;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
@@ -45,14 +45,14 @@ interface Incoming {
   /** Null until the new LevelDB has been created. */
   writer: SnapshotWriter | null;
   queued: number;
-  /** The number of steps that are queued or running. */
+  /** The number of disk operations for this stream that are queued or running. */
   unfinished: number;
   hurriedMs: number;
 }
 
 /**
- * The follower's side of a transfer. It fetches the announced snapshot chunk by chunk into a new store generation next
- * to the current one. All disk operations, including installations, run one at a time.
+ * The follower's side of a snapshot transfer. It fetches the announced snapshot chunk by chunk into a new LevelDB next
+ * to the current store. All disk operations, including installations, run one at a time.
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
@@ -60,7 +60,10 @@ export class SnapshotReceiver {
   #incoming: Incoming | null = null;
   /** The complete snapshot, until it is installed or discarded. */
   #complete: Incoming | null = null;
-  /** True during an installation and after a cancelled one, because the log may refer to the snapshot's files (S10). */
+  /**
+   * Forbids deleting the snapshot's files. It is set during an installation and stays set if that is cancelled, because
+   * the log may already start at this snapshot (S10).
+   */
   #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
   #fetchedMs = 0;
@@ -82,7 +85,7 @@ export class SnapshotReceiver {
     return this.#receivedBytes;
   }
 
-  /** The base of a complete snapshot that this node requested for healing and has not installed yet, or null. */
+  /** The base of a complete snapshot that this node requested to replace its damaged store, or null. */
   get given(): LogBase | null {
     return this.#complete?.wanted.term === ASKED ? this.#complete.base : null;
   }
@@ -98,7 +101,7 @@ export class SnapshotReceiver {
     if (this.given !== null) this.#complete = null;
     const incoming = this.#incoming;
     const { from, term, base } = wanted;
-    // A stream from the same sender continues if its index is high enough.
+    // Keep the current stream if it has the same sender and term, and its snapshot is at or after the wanted index.
     if (incoming?.wanted.from === from && incoming.wanted.term === term && incoming.base.index >= base.index)
       return;
     this.#drop();
@@ -239,7 +242,9 @@ export class SnapshotReceiver {
     this.#options.onReceived({ from: wanted.from, term: wanted.term, base });
   }
 
-  /** Queues a step for `incoming`. The step is skipped if the stream was dropped. A failed step drops the stream. */
+  /**
+   * Queues a disk operation for a stream. It is skipped if the stream was dropped, and drops the stream if it fails.
+   */
   #take(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;
     incoming.unfinished += 1;

@@ -14,7 +14,7 @@ export interface SaveOptions {
   readonly about: SnapshotAbout;
   readonly reader: SnapshotReader;
   readonly bandwidth: Bandwidth;
-  /** The client's idle timeout. An open snapshot keeps LevelDB from freeing disk space, so it must not stay open. */
+  /** A client that reads nothing for this long is dropped, since an open snapshot keeps LevelDB from freeing space. */
   readonly idleMs: number;
 }
 

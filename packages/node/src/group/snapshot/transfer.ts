@@ -8,7 +8,10 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
-/** Acknowledgements arrive in bursts after a silence, so each may shrink the timeout by no more than this factor. */
+/**
+ * Each acknowledgement lowers the resend timeout to no less than this fraction of its value. Without this limit, a
+ * burst of acknowledgements would make a slow link look fast.
+ */
 const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {

@@ -10,14 +10,18 @@ export interface ClockReading {
 export type ClockReadings = ReadonlyMap<ServerId, ClockReading>;
 export type Voters = Pick<Configuration, "voters" | "outgoing">;
 
-/** Returns the offset on which a majority of voters agree (of both halves in joint consensus), or null (F11). */
+/**
+ * Returns a clock offset (as in `ClockReading`) that matches the readings of a majority of voters, or null (F11). Joint
+ * consensus needs a majority of both the old and the new voters. `ownMs` is the leader's own offset.
+ */
 export function agreedOffset(
   readings: ClockReadings,
   { outgoing, voters }: Voters,
   ownMs: number,
 ): number | null {
   const offsets = [...voters, ...outgoing].flatMap((voter) => readings.get(voter)?.lowMs ?? []);
-  // Try the leader's own clock first, then the others from the earliest. A time that is too early deletes no data.
+  // Try the leader's own clock first, then the others from earliest to latest. Data is deleted by its age, so a time
+  // that is too early is the safer error.
   for (const offsetMs of [ownMs, ...offsets.sort((a, b) => a - b)]) {
     const agrees = (voter: ServerId): boolean => {
       const reading = readings.get(voter);

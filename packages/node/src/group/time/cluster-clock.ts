@@ -7,11 +7,11 @@ import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
 /** The interval at which the leader polls all clocks. A response that arrives in a later round is ignored. */
 const ROUND_MS = 1_000;
-/** The retry interval while writes wait for a decision. A request is lost if the member's lane is still connecting. */
+/** The retry interval while `isSettled` is false, which blocks some writes. A request is lost while a peer connects. */
 const ASK_AGAIN_MS = 100;
 /** After this many rounds without responses from a majority, the voters are considered to disagree. */
 const SILENT_ROUNDS_MAX = 2;
-/** A leader with no voter to ask accepts a jump of its clock once the clock has been steady for this long. */
+/** A leader with no voter to ask accepts a jump of its wall clock after this long without another jump. */
 const JUMP_WAIT_MS = 5 * 60_000;
 
 export interface Clocks {
@@ -61,7 +61,7 @@ export class ClusterClock {
     return this.#isAgreed ? this.#offsetMs : null;
   }
 
-  /** Whether a round has been decided since this member became the leader and since its clock last jumped. */
+  /** Whether a poll has had a result, agreement or not, since this member became leader and its clock last jumped. */
   get isSettled(): boolean {
     return this.#isSettled && !this.#hasJumped();
   }
@@ -72,9 +72,9 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the timestamp for a record. While no majority agrees, the last agreed time keeps running. If no time was
-   * ever agreed, the earliest member's clock that has reached `notBeforeMs` is used. Erring early is safer, because a
-   * timestamp in the future cannot be corrected.
+   * Returns the timestamp for a stream record, normally the agreed time. While no majority agrees, the last agreed time
+   * keeps running. If this leader has never had an agreed time, it uses the earliest of the members' clocks that is not
+   * before `notBeforeMs`. Erring early is safer, because a timestamp in the future cannot be corrected.
    */
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;
@@ -140,7 +140,8 @@ export class ClusterClock {
     const isOlder = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
     if (voters.length === 1 || (offsetMs === null && voters.some(isOlder))) {
-      // The leader uses its own clock only if all voters that support clock requests have responded and none disagrees.
+      // No majority can be polled: this is the only voter, or some voters run a version without clock requests. The
+      // leader falls back on its own clock, once all voters that can respond have done so and none disagrees.
       const isWaiting = (voter: ServerId): boolean =>
         !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
       const contradicts = (voter: ServerId): boolean => {
@@ -196,7 +197,7 @@ export class ClusterClock {
   }
 
   #guess(nowMs: number, ownMs: number, notBeforeMs: number): number {
-    // A cluster that has never agreed on a time has no lower bound to check the clocks against.
+    // 0 means that the cluster has never agreed on a time, so there is no lower bound to check the clocks against.
     if (notBeforeMs === 0) return ownMs;
     const readings = new Map([...this.#earlierReadings, ...this.#readings]);
     const times = [...readings.values()].map(({ lowMs }) => nowMs + lowMs);

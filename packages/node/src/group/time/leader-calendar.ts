@@ -12,7 +12,10 @@ export interface LeaderCalendarOptions extends ClusterClockOptions {
   readonly logTimeMs: () => number | null;
 }
 
-/** Reports this member's clock to the leader. On the leader, it keeps the calendar in the log up to date (F11). */
+/**
+ * Reports this member's wall clock to the leader. On the leader, it also maintains the "calendar": the replicated
+ * offset that converts log time, the clock stamped on entries, to the date and time that a majority agrees on (F11).
+ */
 export class LeaderCalendar {
   readonly #options: LeaderCalendarOptions;
   /** Null unless this member is the leader. */
@@ -35,7 +38,7 @@ export class LeaderCalendar {
     return this.#clock?.alarm ?? null;
   }
 
-  /** Whether a restore has suspended expiry and trimming, according to the applied entries. */
+  /** Whether key expiry and stream trimming are suspended, as they are after a restore from a backup. */
   get isHeld(): boolean {
     return this.#options.machine()?.calendar.isHeld === true;
   }

@@ -5,7 +5,7 @@ import { BackgroundScan } from "./background-scan.js";
 const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const SCAN_KEYS_MAX = 2_000;
-/** While a key is waiting to expire, a clock entry is proposed every 1% of the remaining time, within these bounds. */
+/** The bounds on the interval between clock entries, which is otherwise 1% of the time until the next key expires. */
 const CLOCK_ENTRY_MS_MIN = 200;
 const CLOCK_ENTRY_MS_MAX = 10_000;
 const NO_KEY = new Uint8Array();
@@ -14,7 +14,9 @@ const NO_KEY = new Uint8Array();
 export class KeyExpiry {
   readonly #keys: ExpiringKeys;
   readonly scan = new BackgroundScan();
-  /** No expiring key sorts before this one. Scans start here, so that they do not keep skipping the same tombstones. */
+  /**
+   * The position in the expiry index at which scans start. Only deleted keys, which are slow to skip, come before it.
+   */
   #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** The time of the next scan. A new leader scans immediately. */
   #nextMs = 0;
@@ -38,8 +40,8 @@ export class KeyExpiry {
       this.scan.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
-    // A new leader's clock resumes from the last timestamp in the log. Clock entries keep that timestamp recent, so
-    // that an election extends TTLs only slightly.
+    // No key is due yet. After an election, time resumes from the last timestamp in the log, so the time since that
+    // entry is added to every TTL. Proposing clock entries, which carry only a timestamp, keeps that error small.
     const intervalMs = Math.min(
       CLOCK_ENTRY_MS_MAX,
       Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextMs - nowMs) / 100),
@@ -55,7 +57,10 @@ export class KeyExpiry {
     return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
   }
 
-  /** Scans for expired keys. Later writes set expiry times after `appliedMs`, so `#from` can advance that far. */
+  /**
+   * Scans for expired keys, and advances `#from`. It never advances `#from` beyond `appliedMs`, because an entry that
+   * is not applied yet may add a key that expires at any later time.
+   */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
     const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;

@@ -1,7 +1,9 @@
 import type { Command, StreamReads } from "@raftkv/fsm";
 import { BackgroundScan } from "./background-scan.js";
 
-/** The interval at which all streams are checked. A stream that needs no work costs no store read. */
+/**
+ * The shortest interval between rounds. A round checks all streams, and reads the store only for those needing work.
+ */
 const ROUND_MS = 500;
 /** The most streams examined in one background read. */
 const SCAN_STREAMS_MAX = 32;
@@ -36,8 +38,8 @@ export class StreamUpkeep {
     if (this.#names.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceMs = nowMs - this.#roundAtMs;
-      // After a round, long trims may continue for as long as the round took. With many streams, rounds would otherwise
-      // run back to back, and a trim would advance by only one entry per round.
+      // A large trim takes many entries. A round proposes only one of them, and the rest are proposed between rounds.
+      // With many streams, rounds would run back to back, so the next round is put off for as long as this one took.
       const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
       const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
       if (sweep !== null || sinceMs < ROUND_MS) return sweep;
@@ -50,7 +52,7 @@ export class StreamUpkeep {
     return null;
   }
 
-  /** Continues long trims at full speed between rounds. */
+  /** Returns the next command of a trim that this round left unfinished, or null. */
   #sweepOn(): Command | null {
     for (let name = this.#sweeping.at(-1); name !== undefined; name = this.#sweeping.at(-1)) {
       const command = this.#streams.sweep(name, this.#wallMs());

@@ -3,11 +3,14 @@ import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "../../base/refusals.js";
 
-/** The longest wait for the leader's own disk. The followers' disks may be enough to commit (thesis §10.2.1). */
+/** The longest that writes wait for the leader's busy disk. The followers can commit without it (thesis §10.2.1). */
 const HOLD_MS_MAX = 3;
-/** A batch with this many forwarded writes is a "crowd". Smaller batches leave CPU to spare, so they may overlap. */
+/**
+ * A batch with at least this many writes forwarded by other members is called a "crowd". The next forwarded writes wait
+ * until the crowd is answered. After a smaller batch they do not wait, because there is CPU to spare.
+ */
 const CROWD_WRITES = 8;
-/** This is far below the 512 MiB that the log accepts at a time, since one write alone can be very large. */
+/** The most bytes proposed per turn. It is far below the log's limit of 512 MiB, as one write can be very large. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 const TIMER_RESOLUTION_MS = 1;
 const TOO_LATE = overloaded("the write's deadline passed while it waited for a batch: nothing was done");
@@ -32,7 +35,7 @@ export class ArrivingWrites {
   #unsynced = 0;
   /** When writes started waiting for the busy disk, or null if none are waiting for it. */
   #heldSinceMs: number | null = null;
-  /** The session of the last batch if all its writes belonged to one pipeline, otherwise 0. */
+  /** The session id if all writes of the last batch were pipelined by a single session, otherwise 0. */
   #pipelineSession = 0;
   /** The number of writes since the last batch that were forwarded by other members. */
   #forwarded = 0;
@@ -69,7 +72,7 @@ export class ArrivingWrites {
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    // Do not linger if one pipeline is the only writer, because its client has already batched its writes.
+    // Do not wait for more writes if one pipelining client is the only writer. It has already batched its writes.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
     const isCrowd = this.#hasCrowdLeft && this.#forwarded === this.#waiting.length;
@@ -101,7 +104,7 @@ export class ArrivingWrites {
     let bytes = 0;
     const end = proposals.findIndex((proposal, i) => (bytes += proposal.bytes) > TURN_BYTES_MAX && i > 0);
     if (end === -1) return proposals;
-    // `#waiting` may not be empty: rejecting expired writes frees budget, which can admit new writes.
+    // Keep any writes that were added to `#waiting` meanwhile. Rejecting an expired write can admit a new one.
     this.#waiting = [...proposals.slice(end), ...this.#waiting];
     this.#wake();
     return proposals.slice(0, end);

@@ -28,7 +28,7 @@ export interface ClientProposalOptions {
   readonly took: DurationHistogram;
 }
 
-/** A client's write from admission to reply. Its permit is returned before the client is answered (C2, C3). */
+/** A client's write from admission to reply. Its bytes are returned to the write budget before the reply (C2, C3). */
 export class ClientProposal implements LogProposal, Permitted {
   bytes: number;
   command: Command;

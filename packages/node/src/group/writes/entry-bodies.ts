@@ -105,7 +105,7 @@ export class EntryBodies {
       const at = this.#stagedWith(index, term);
       const staged = this.#staged[at] ?? [];
       const first = firstIndexOf(staged);
-      // The range ends where a batch that arrived later begins.
+      // A later batch overrides this one, so copy only up to the index at which the next such batch begins.
       let until = to;
       for (let later = at + 1; later < this.#staged.length; later += 1) {
         const begin = firstIndexOf(this.#staged[later] ?? []);

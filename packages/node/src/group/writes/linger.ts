@@ -2,27 +2,27 @@
 const NEARLY_ALL = 0.9;
 /** The shortest delay that a timer supports. */
 const WAIT_MS_MIN = 1;
-/** Waiting for more than this fraction of a batch's latency costs more than the larger batch saves. */
+/** The longest wait, as a fraction of a batch's latency. A longer wait costs more than the larger batch saves. */
 const SHARE_OF_BATCH = 1 / 2;
-/** Lingering is suspended when the expected writes arrived in less than this fraction of recent waits. */
+/** A wait is a hit if the expected writes arrive. Lingering is suspended when the recent hit rate falls below this. */
 const HIT_RATE_MIN = 0.6;
 const HIT_RATE_INITIAL = 0.75;
 const HIT_RATE_WEIGHT = 1 / 8;
-/** The number of batches for which lingering is suspended. It doubles after each further failure. */
+/** The number of batches for which lingering is suspended. It doubles each time, until the hit rate recovers. */
 const SKIP_BATCHES_MIN = 64;
 const SKIP_BATCHES_MAX = 4_096;
 
 /**
- * Decides how long writes wait for others that are likely to follow. Clients usually write again as soon as they get a
- * reply, so 64 clients that were answered together return within a few milliseconds. Proposing the first write alone
- * would be wasteful: a batch costs three servers about 2 ms of CPU, whether it has one write or 64.
+ * Decides how long writes wait ("linger") for others that are likely to follow. Clients usually write again as soon as
+ * they get a reply, so 64 clients that were answered together return within a few milliseconds. Proposing the first
+ * write alone would be wasteful: a batch costs three servers about 2 ms of CPU, whether it has one write or 64.
  *
  * The leader expects as many new writes as it just answered, so a single client never waits. The wait lasts at most
  * half the latency of a batch, and at most `maxMs`. If the expected writes repeatedly fail to arrive, lingering is
  * suspended for a while, so that slow clients do not set the pace for a fast one.
  *
- * A "crowd" of writes forwarded by other members takes longer to return and arrives in parts. The leader waits a full
- * batch latency for a crowd, and the wait pays off even if only some of the writes arrive.
+ * A "crowd" is a large batch of writes that other members forwarded. Its clients take longer to write again, so the
+ * leader waits a full batch latency for them. That wait is never suspended, as it pays off even if only some return.
  */
 export class Linger {
   readonly #maxMs: number;

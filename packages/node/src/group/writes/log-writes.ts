@@ -2,7 +2,10 @@ import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 
-/** The limit is high, so that one slow sync causes no leadership transfer. Ticks stop while the process is paused. */
+/**
+ * The disk counts as stalled after this many ticks without a completed write, and leadership is then transferred. The
+ * limit is high enough to tolerate one slow sync. It is in ticks so that a pause of the process does not count.
+ */
 const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {
