@@ -31,7 +31,10 @@ export interface BatchTarget {
 }
 
 const NOTHING = Buffer.alloc(0);
-/** An entry with more changes is left out of `takeChanges`. The listener reads it from the store in steps (C5). */
+/**
+ * `takeChanges` returns null after an entry that wrote more than this many changes ahead. The change listener then
+ * reads them from the store a few at a time, so that the event loop is not blocked (C5).
+ */
 const NOTED_CHANGES_MAX = 4_096;
 
 /**
@@ -206,8 +209,8 @@ export class MutationBatch {
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
     const { last } = memtables.appended;
-    // If the previous version is a deletion, it is not listed as superseded. The collector removes deletions
-    // separately.
+    // Tell the garbage collector which version this change replaces. A replaced deletion is reported as 0 (none),
+    // because the collector removes deletions separately.
     const superseded = versionBefore > 0 ? revisionBefore : 0;
     queue.change(last, position.revision, this.#sub, isPut ? superseded : UNNOTED);
     this.#sub += 1;

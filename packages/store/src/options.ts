@@ -38,7 +38,7 @@ export interface ResolvedOptions extends DatabaseOptions {
   readonly onOpening: (records: number) => void;
 }
 
-/** These options must stay optional, so that programs written for earlier releases still type-check. */
+/** These options were added later. They stay optional, so that programs for earlier releases still type-check. */
 type LaterOption = "memtableBytesMax" | "scanValueBytesMax" | "scanStepsPerEntry";
 
 export interface StoreOptions

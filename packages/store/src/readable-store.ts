@@ -356,7 +356,6 @@ export abstract class ReadableStore {
     }
   }
 
-  /** Runs an asynchronous read with `revision` pinned. */
   async #reading<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     try {
       return await this.parts.pins.during(revision, read);

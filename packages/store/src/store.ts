@@ -355,7 +355,6 @@ export class Store extends ReadableStore {
     return { revision, deleted: loaded.length };
   }
 
-  /** Hands the open batch to the write queue and reports its changes. */
   async #apply(sync: boolean): Promise<void> {
     this.#batchOpen = false;
     this.parts.latest.release();

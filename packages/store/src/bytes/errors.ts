@@ -54,7 +54,7 @@ export function missingMark(location: string, key: Uint8Array, lease: number): S
   return new StoreCorruptError(location, expected, "none", { keys: [Buffer.from(key)] });
 }
 
-/** Returns the error for a version that should have been rolled back, but whose change record was lost (S13). */
+/** Returns the error for a version that a rollback failed to undo, because its change record was lost (S13). */
 export function undoneVersion(location: string, key: Uint8Array, revision: number): StoreCorruptError {
   return missingChange(location, key, revision, "only a latest version that the rollback missed");
 }

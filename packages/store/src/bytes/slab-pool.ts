@@ -1,7 +1,6 @@
-/** Larger slabs are rare, so they are allocated at their exact size and not pooled. */
+/** The size of the largest pooled slab. Larger slabs are rare, and are allocated at their exact size. */
 const POOLED_BYTES_MAX = 512 * 1024;
 
-/** A block of memory that stores keys, headers and values. */
 export interface Slab {
   readonly bytes: Buffer;
   /** The reference count. */
@@ -37,7 +36,7 @@ export class SlabPool {
     slab.holders -= 1;
     const size = slab.bytes.length;
     if (slab.holders > 0 || slab.isLent || size === 0 || size > POOLED_BYTES_MAX) return;
-    // Spares of sizes that are no longer requested must not crowd out the sizes in use.
+    // If the pool is full, drop spares of other sizes first, because those sizes may no longer be in use.
     if (this.#spareBytes + size > this.#spareBytesMax) this.#dropOthers(size);
     if (this.#spareBytes + size > this.#spareBytesMax) return;
     this.#spareBytes += size;

@@ -6,9 +6,11 @@ import { EmptyRevisions } from "./empty-revisions.js";
 const HEADER = new RecordHeader();
 
 /**
- * Copies changes from a snapshot or from a store of an older format. Both sources lack the `FOLLOWED` flag, which
- * every change except the last of its revision must have (S13). The changes of a revision arrive in key order, so the
- * change with the highest `sub` so far is held back until the revision is complete.
+ * Copies changes from a snapshot or from a store of an older format, and adds the `FOLLOWED` flag, which both sources
+ * lack. Every change except the last of its revision must have this flag (S13).
+ *
+ * The last change is the one with the highest `sub` (its index within the revision). Changes arrive in key order, not
+ * in `sub` order, so the change with the highest `sub` so far is held back until its revision is complete.
  */
 export class CopiedChanges {
   readonly #empty = new EmptyRevisions();
@@ -17,13 +19,13 @@ export class CopiedChanges {
   readonly #last: number;
   #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
-  /** Takes the source's position. A missing revision at or below `floor` counts as garbage-collected, not as empty. */
+  /** Takes the source's position. A missing revision counts as empty only above the compaction floor. */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
     this.#reached = floor;
     this.#last = revision;
   }
 
-  /** Adds the next change that is not in a pack. Its bytes must not change until `pause` or `end` is called. */
+  /** Adds the next unpacked change. The caller must not reuse its bytes until it calls `pause` or `end`. */
   add(batch: DatabaseBatch, key: Buffer, record: Buffer): void {
     const revision = revisionOfChange(key);
     this.passed(revision);
@@ -38,7 +40,7 @@ export class CopiedChanges {
     this.#held = { key, record, revision, sub };
   }
 
-  /** Records that a revision has a change. Call it for each change in a pack, since those do not go through `add`. */
+  /** Records that a revision has a change. Changes in packs bypass `add`, so the caller must call this for them. */
   passed(revision: number): void {
     if (revision <= this.#reached || revision > this.#last) return;
     this.#empty.add(this.#reached + 1, revision - 1);

@@ -21,7 +21,6 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
-  /** Removes the most recently added revision. */
   dropLast(): void {
     const [first, last] = this.#spans.pop() ?? [0, 0];
     this.add(first, last - 1);
@@ -40,7 +39,7 @@ export class EmptyRevisions {
     return span !== undefined && span[0] <= revision ? span[1] + 1 : revision;
   }
 
-  /** Returns the spans to store in a checkpoint. Spans below `floor` stay in memory for reads in progress. */
+  /** Returns the spans that reach `floor`, for a checkpoint. Older spans stay in memory for reads in progress. */
   ofCheckpoint(floor: number): { readonly emptyRevisions?: readonly RevisionSpan[] } {
     const emptyRevisions = this.#spans.filter(([, last]) => last >= floor);
     return emptyRevisions.length === 0 ? {} : { emptyRevisions };

@@ -7,9 +7,10 @@ import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
 
 /**
- * Receives all records of a store in key order and detects missing records (S13). Above the compaction floor, it counts
- * the changes of each revision. It also remembers the older changes and the lease index records. When a later record
- * refers to one of them, the audit checks that it was seen.
+ * Receives all records of a store in key order and detects missing records (S13), in two ways:
+ *   - Above the compaction floor, it checks that each revision has all of its changes.
+ *   - It remembers the changes at or below the floor, and the records of the lease index. When a later record refers
+ *     to such a change or index record, the audit checks that it has seen the target.
  */
 export class RecordsAudit {
   readonly #position: Position;
@@ -45,7 +46,8 @@ export class RecordsAudit {
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
-    // The predecessor of version 1, if any, is a deletion that may have been garbage-collected (S4).
+    // Every change needs its predecessor, except version 1 of a key. Its predecessor, if any, is a deletion, which may
+    // have been garbage-collected (S4).
     if (version !== 1) this.#expectChange(key, previous);
   }
 

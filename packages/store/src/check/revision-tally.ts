@@ -9,8 +9,9 @@ export interface TallySource {
 }
 
 /**
- * Counts the changes that a reader gets from LevelDB, to detect missing ones (S13). The last change of a revision is
- * the one without the `FOLLOWED` flag. The revision must have that change's `sub` + 1 changes.
+ * Counts the changes that a reader gets from LevelDB, to detect missing ones (S13). The changes of a revision are
+ * numbered from 0 (`sub`), and only the last one lacks the `FOLLOWED` flag. If that change has `sub` 2, for example,
+ * the revision must have 3 changes.
  */
 export class RevisionTally {
   readonly #source: TallySource;
@@ -54,7 +55,8 @@ export class RevisionTally {
 
   #missing(revisions: { from: number; to: number }, expected: string, found: string): Error {
     const { database, floor } = this.#source;
-    // A gap at the floor is not corruption, because earlier releases garbage-collected the deletions at that revision.
+    // A gap above the compaction floor is corruption. A gap at the floor is reported as compacted, because older
+    // versions of raftkv garbage-collected the deletions at that revision.
     if (revisions.from <= floor) return new CompactedError(revisions.from, floor);
     return new StoreCorruptError(database.location, expected, found, { revisions });
   }

@@ -173,7 +173,8 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
   const format = Number(head[1]);
   if (format < 1) throw new StoreCorruptError(path, "a format of at least 1", `${format}`);
   const body = bytes.subarray(headEnd + 1);
-  // A flipped bit can make the current format look like another. The checksum then matches only the current format.
+  // If the checksum is valid for the current format but the header names another format, a bit of the format number was
+  // flipped. Report that as corruption, not as an unknown format.
   const isFlipped =
     format === (CHECKPOINT_FORMAT ^ 1) &&
     crc32(body, crcOfFormat(CHECKPOINT_FORMAT)) === parseInt(head[2] ?? "", 16);

@@ -17,7 +17,7 @@ export interface CheckpointSource {
   readonly generation: number;
   /** Returns the store's position. It is called between batches. */
   readonly sample: () => Omit<Checkpoint, "generation" | "state">;
-  /** Returns the small state. It is called in the same event-loop turn as `sample`, so the two are consistent. */
+  /** Returns the state other than keys. It is called in the same event-loop turn as `sample`, so the two agree. */
   readonly state: () => SmallStateSlices;
   /** The revisions of the durable checkpoint and of the one being written. A crash may roll back to either. */
   readonly marks: { recorded: number; pending: number | null };
@@ -85,7 +85,7 @@ export class Checkpointer {
     return sample;
   }
 
-  /** Fails the store if `step` fails, because either checkpoint could then be on disk (S9). */
+  /** Fails the store if `step` fails. It is then unknown whether the old or the new checkpoint is on disk (S9). */
   async #orFail<Result>(step: () => Promise<Result>): Promise<Result> {
     try {
       return await step();

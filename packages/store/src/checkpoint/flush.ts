@@ -13,8 +13,9 @@ export interface FlushSource extends DurabilityTarget {
 /**
  * Writes the immutable memtable as a table of latest versions, and makes all earlier writes durable (S2).
  *
- * The changes are made durable first, because a rollback finds the latest versions to restore through them (S1). The
- * garbage collector may run concurrently, but it stops at the checkpoint, and this memtable's versions are newer.
+ * The change records must be durable before the table is written, because a rollback reads them to learn which keys to
+ * restore (S1). The garbage collector may run concurrently. It never goes past the last checkpoint, and all versions in
+ * this memtable are newer than that checkpoint.
  */
 export async function flushMemtable(source: FlushSource): Promise<void> {
   const { memtables, latest, database, inlineValueBytesMax } = source;

@@ -38,16 +38,20 @@ export interface ReturnSource {
 /**
  * Rolls LevelDB and the sorted tables back to a checkpoint (S3). Returns the number of changes undone.
  *
- * After a crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). A change record and its
- * update to the lease index are always in the same batch. Each change also stores its base, which is the revision that
- * its key had at the checkpoint. A latest version reaches the tables only after its change is durable (see
- * `flushMemtable`). Two invariants follow:
+ * LevelDB holds the history of changes and the lease index. The sorted tables hold each key's latest version. After a
+ * crash, LevelDB may hold any subset of the batches written since the checkpoint (S1). The rollback relies on three
+ * facts about writes:
+ *   - A change record and its update to the lease index are always in the same batch.
+ *   - Each change stores its base, which is the revision that its key had at the checkpoint.
+ *   - A latest version reaches the tables only after its change is durable (see `flushMemtable`).
+ *
+ * Two invariants follow:
  *   1. If a key's latest version differs from the checkpoint, a surviving change identifies the version to restore.
  *   2. If the lease index differs from the checkpoint for a key, the change that caused the difference survives.
  *
- * The rollback preserves both invariants. It first restores a group of latest versions durably. It then deletes their
- * changes and restores their lease index records in one batch. Losing such a batch is harmless, so the batches are not
- * synced, and an interrupted rollback simply starts again.
+ * The rollback preserves both invariants, so an interrupted rollback can simply start again. It first restores a group
+ * of latest versions durably. It then deletes their changes and restores their lease index records in one batch. That
+ * batch is not synced, because the next rollback repeats it if it is lost.
  */
 export async function returnToCheckpoint(source: ReturnSource): Promise<number> {
   const { database, checkpoint, latest } = source;

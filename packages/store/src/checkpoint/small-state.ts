@@ -24,7 +24,6 @@ export async function collectState(slices: SmallStateSlices): Promise<SmallState
   return state;
 }
 
-/** Splits `bytes` into parts that are small enough to process in one event-loop turn. */
 export function* shortParts(bytes: Uint8Array): Generator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += BYTES_PER_TURN) yield bytes.subarray(at, at + BYTES_PER_TURN);
 }

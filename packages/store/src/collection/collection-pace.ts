@@ -5,18 +5,18 @@ import { performance } from "../bytes/timers.js";
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;
 const REST_MS = 4;
-/** After a merge, the collector pauses for at least twice the merge's duration or this long, whichever is shorter. */
+/** The minimum pause after a merge (a manual LevelDB compaction) is twice the merge's duration, capped at this. */
 const MERGE_REST_MS = 1_000;
 /**
  * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice and merged
- * once, so collecting it takes 2/5 + 1/2.3, or about 5/6, of the time it took to write it.
+ * once. Collecting a change therefore takes 2/5 + 1/2.3, or about 5/6, of the time that writing the change took.
  */
 const SCAN_SPEED = 5;
 const MERGE_SPEED = 2.3;
 const SHARE_OF_TIME = 5 / 6;
 /** Even a large backlog of garbage is scheduled to be collected within this time. */
 const TIME_MS_MAX = 10 * 60_000;
-/** A pause lasts at most this many times as long as the work before it, so that a nearly idle store finishes soon. */
+/** A pause lasts at most this multiple of the preceding work, so that a nearly idle store still finishes soon. */
 const REST_RATIO_MAX = 10;
 /** Pauses are split into steps of this length, so that closing the store is not delayed. */
 const REST_PIECE_MS = 50;
@@ -79,7 +79,10 @@ export class CollectionPace {
     await this.#rest(changes / MERGE_SPEED, tookMs, Math.min(2 * tookMs, MERGE_REST_MS));
   }
 
-  /** Adds the time of `changes` writes to the schedule. Sleeps for `leastMs`, or longer if ahead of schedule. */
+  /**
+   * Pauses after some work. `changes` is the time budget for that work, measured in changes written by clients. The
+   * pause lasts `leastMs`, or longer if the collector is ahead of schedule.
+   */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;
     const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());

@@ -8,22 +8,28 @@ import { NotedPacks, isNote } from "../disk/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 
-/** A window spans `removalsMax` times this many revisions. In a larger window, more packs are entirely obsolete. */
+/** A window spans up to `removalsMax` × this many revisions. The larger it is, the more packs it can delete whole. */
 const REVISIONS_PER_REMOVAL = 256;
 const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
 const NOTED_PACKS_PER_READ = 64;
-/** Reading this many records usually reaches the next note. Only a few single changes and one pack come before it. */
+/**
+ * The number of records to read after a note has been scanned. It usually suffices to reach the next note, because only
+ * a few unpacked changes and one pack lie between two notes.
+ */
 const RECORDS_BETWEEN_NOTES = 2 * PACK_REVISIONS;
 /** A note is used only if it covers at least this many packs. The threshold is lower if `removalsMax` is small. */
 const NOTED_PACKS_MIN = 16;
 const REMOVALS_PER_NOTED_PACK = 2_048;
 
-/** Stands in for a packed change, whose key is not needed to remove it. */
+/** A placeholder for a change in a pack. Such a change is removed by its revision alone, so the key is empty. */
 const PACKED_CHANGE = { key: Buffer.alloc(0) };
 
 export interface WindowOptions {
-  /** The window starts with the deletions at revision `collected`, or at the key `next` if that is not null. */
+  /**
+   * The revision up to which earlier windows have collected. Deletions at exactly this revision may remain, so the
+   * window starts there. If `next` is not null, the window starts at that LevelDB key instead.
+   */
   readonly collected: number;
   readonly next: Buffer | null;
   readonly to: number;
@@ -37,12 +43,13 @@ export interface WindowOptions {
 }
 
 /**
- * Finds the garbage in a range of consecutive revisions. Each change makes the previous version of its key obsolete,
- * and a deletion also makes itself obsolete.
+ * Finds the garbage in a range of consecutive revisions (a window). Each change makes the previous version of its key
+ * obsolete, and a deletion also makes itself obsolete.
  *
- * Most changes are stored in packs of eight revisions, and notes (`PackNotes`) list the versions that each pack
- * replaces. The window scans the notes where it can, and marks the obsolete changes in a bitmap. `DeadChanges` then
- * deletes or rewrites whole packs. Removing each change separately would cost 20 µs of CPU, as much as a put.
+ * Most changes are stored in packs, which are LevelDB records that hold eight revisions each. A note (`PackNotes`) is a
+ * small record that summarizes a series of packs by listing the revisions that their changes replace. The window reads
+ * a note instead of its packs where possible, and marks the obsolete changes in a bitmap. `DeadChanges` then deletes or
+ * rewrites whole packs. Removing each change separately would cost 20 µs of CPU, as much as a put.
  */
 export class CollectionWindow {
   readonly #database: Database;
@@ -175,7 +182,10 @@ export class CollectionWindow {
     }
   }
 
-  /** Starts scanning a note if it covers enough packs. Its first pack sorts before it, and was already scanned. */
+  /**
+   * Switches to scanning a note, unless it covers too few packs. Returns true if it switched. The scan skips the note's
+   * first pack, which sorts before the note in LevelDB and has therefore been scanned already.
+   */
   async #beginNoted(key: Buffer, note: Buffer): Promise<boolean> {
     this.#notes.push(key);
     const noted = new NotedPacks(key, note, this.#database.location);
@@ -270,8 +280,9 @@ export class CollectionWindow {
       return;
     }
     this.#garbage.passed(modRevision, change.to - change.headerFrom);
-    // The predecessor of version 1 is a deletion, which was already marked obsolete when it was scanned. Marking it
-    // again could leave a removal mark that is never cleaned up.
+    // Mark the key's previous version as obsolete, unless this change created the key (version 1). In that case the
+    // predecessor is a deletion, which marked itself when it was scanned. Marking the deletion twice could write a
+    // placeholder (`MARK`) that is never cleaned up.
     if (previous !== 0 && version !== 1) this.#dead.add(previous, change);
     if (version > 0) return;
     if (modRevision < this.#floor) this.#dead.add(modRevision, change);

@@ -48,7 +48,7 @@ export interface CollectorSource extends DurabilityTarget {
 export class Collector {
   readonly #source: CollectorSource;
   readonly #garbage: Garbage;
-  /** The next range to merge. It may be waiting for disk space or for a snapshot to close. */
+  /** The next range to merge. It may be waiting for disk space or for a LevelDB snapshot to close. */
   #due: MergeRange | null = null;
   #surveyed = false;
   #collected: number;
@@ -99,7 +99,6 @@ export class Collector {
     this.wake();
   }
 
-  /** Starts the collector if it has work to do. */
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
@@ -173,7 +172,7 @@ export class Collector {
     return true;
   }
 
-  /** Returns null while a snapshot is open, because LevelDB keeps removed records for as long as it is. */
+  /** Returns the next range to merge, if any. Merges wait for open snapshots, which keep removed records on disk. */
   #nextMerge(): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
@@ -187,7 +186,6 @@ export class Collector {
     return 2 * bytes <= (await fileSystem.freeBytes(database.location));
   }
 
-  /** Reclaims the disk space of the removed records in one range. */
   async #merge({ from, to }: MergeRange): Promise<void> {
     const { database, pins } = this.#source;
     const { gte, lt } = changesIn(from, to);
@@ -234,8 +232,9 @@ export class Collector {
   }
 
   /**
-   * Durably removes the tombstones of the keys in `collectable` from the tables. This must happen before the deletions
-   * are removed from the history, because the collector finds the tombstones only through those deletions.
+   * Durably removes the tombstones of the keys in `collectable` from the tables of latest versions. This must happen
+   * before the keys' deletions are removed from the history, because the collector finds tombstones only by scanning
+   * the history.
    *
    * A concurrent put is safe. An earlier put has taken its key out of `collectable`, and a later put is queued after
    * this batch.
@@ -264,8 +263,8 @@ export class Collector {
       else collectable.delete(name);
     }
     if (unknown.length === 0) return;
-    // If a key is not in memory, its record on disk is current. A write during the lookup takes it out of
-    // `collectable`.
+    // The keys in `unknown` are not in memory, so their records on disk are current. If such a key is written during
+    // the lookup, the write removes the key from `collectable`.
     const records = await database.getMany(unknown.map((name) => latestKey(Buffer.from(name, "latin1"))));
     for (const [i, name] of unknown.entries()) {
       const record = records[i];

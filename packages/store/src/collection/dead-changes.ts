@@ -27,8 +27,9 @@ export interface DeadChangesOptions {
 /**
  * Tracks the obsolete changes that a `CollectionWindow` finds, and produces the batches that remove them.
  *
- * Most changes are stored in packs of eight revisions. A pack with no live changes is deleted without being read, and a
- * pack that is at most half live is rewritten. For any other obsolete change, a removal mark is written under its key.
+ * Most changes are stored in packs, which are LevelDB records that hold eight revisions each. A pack with no live
+ * changes is deleted without being read, and a pack that is at most half live is rewritten. Any other obsolete change
+ * gets a removal mark: a placeholder record under the change's own key, which tells readers to skip the change.
  */
 export class DeadChanges {
   readonly #options: DeadChangesOptions;
@@ -49,7 +50,6 @@ export class DeadChanges {
     this.#before = new Removals(database, removalsMax);
   }
 
-  /** True if enough removals have accumulated that the window should end. */
   get isFull(): boolean {
     return this.#singles >= this.#options.removalsMax || this.#singleBytes >= SINGLE_BYTES_MAX;
   }
@@ -92,9 +92,11 @@ export class DeadChanges {
   }
 
   /**
-   * Yields the remaining batches in revision order. Each batch must be durable before the next is written. The
-   * collector finds an obsolete version only through its successor, so a crash must never leave the version without the
-   * successor. The notes (`PackNotes`) also lead to obsolete versions, so they are deleted last.
+   * Yields the remaining batches in revision order. Each batch must be durable before the next is written.
+   *
+   * The collector finds an obsolete version only by scanning the change that replaced it. If a crash removed that
+   * change but kept the obsolete version, the version would never be collected. For the same reason the `notes`, which
+   * list replaced versions (see `PackNotes`), are deleted last.
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
     yield* this.#before.takeAll();

@@ -12,7 +12,7 @@ interface Block {
   readonly from: number;
   records: number;
   bytes: number;
-  /** The number of records that were removed but still occupy space in a table. */
+  /** The number of records that were removed but still occupy space in a LevelDB table. */
   dead: number;
 }
 
@@ -93,16 +93,13 @@ export class Garbage {
     return this.#revisions === 0 ? 1 : this.#records / this.#revisions;
   }
 
-  /** Counts one change at `revision` as dead. */
   removed(revision: number): void {
     this.#isNothingDue = false;
     const block = this.#blocks[this.#blockOf(revision)];
     if (block !== undefined && block.dead < block.records) block.dead += 1;
   }
 
-  /**
-   * Returns the next range worth merging and counts it as merged, or returns null. Every read calls this as it ends.
-   */
+  /** Returns the next range worth merging, or null, and counts it as merged. It runs after every read. */
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
@@ -134,7 +131,7 @@ export class Garbage {
       rest.bytes += block.bytes - deadBytes(block);
     }
     this.#blocks.splice(begin, end - begin);
-    // Little is left of the blocks after a merge, so one block replaces them all.
+    // A merge frees at least half of each block, so one block replaces all of the merged blocks.
     this.#put(begin, rest);
     return { from, to, bytes, records };
   }
@@ -163,7 +160,6 @@ export class Garbage {
   }
 }
 
-/** Estimates the dead bytes from the block's average record size. */
 function deadBytes({ bytes, dead, records }: Block): number {
   return records === 0 ? 0 : (bytes * dead) / records;
 }

@@ -33,7 +33,6 @@ export class Removals {
     while (this.#batches.length > 0) yield this.#batches.shift() as DatabaseBatch;
   }
 
-  /** Discards the batches that were not taken. */
   async close(): Promise<void> {
     for (const batch of this.takeAll()) await batch.close();
   }

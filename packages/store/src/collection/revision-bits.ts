@@ -1,8 +1,6 @@
 import { PACK_REVISIONS } from "../record/change-ref.js";
 
-/**
- * A bitmap of the revisions in [from, to). `from` must be a multiple of 8, so that each pack of 8 revisions is a byte.
- */
+/** A bitmap of the revisions in [from, to). `from` must be a multiple of 8, the number of revisions in a pack. */
 export class RevisionBits {
   readonly #from: number;
   readonly #bytes: Uint8Array;

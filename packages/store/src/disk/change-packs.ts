@@ -31,12 +31,12 @@ export function firstOfPack(revision: number): number {
 }
 
 /**
- * Returns the key of a nonexistent record. LevelDB reports a failed flush only on the next write, so the store deletes
- * this key after each flush (S2).
- *
- * The key sorts just after `revision`. A more distant key would widen the newest table's key range, and LevelDB would
- * compact all tables in that range. The key also avoids the revisions at which packs and notes are stored, because
- * LevelDB can let an old tombstone hide a newer record that is in another table of the same level.
+ * Returns a key that no record has. LevelDB reports a failed flush only on the next write, so the store deletes this
+ * key as a dummy write after each flush (S2). Two constraints determine the key:
+ *   - It sorts just after `revision`. A distant key would widen the key range of LevelDB's newest table, and LevelDB
+ *     would then compact all tables in that range.
+ *   - It is never the key of a future pack or note (see `PackNotes`). LevelDB can let an old tombstone hide a newer
+ *     record that is in another table of the same level.
  */
 export function barrierKey(revision: number): Buffer {
   const next = revision + 1;
@@ -44,8 +44,9 @@ export function barrierKey(revision: number): Buffer {
 }
 
 /**
- * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. Removal marks are not
- * checked for a packed change, so a change that was garbage-collected may still be returned.
+ * Looks up a change, or returns undefined. Most changes are packed, so the pack is tried first. The garbage collector
+ * may remove a packed change by writing a separate record, a removal mark, and leaving the pack as it is. This function
+ * ignores such marks, so it may return a change that was already collected.
  */
 export function getChange(records: Records, key: Buffer): Buffer | undefined {
   const inPack = packKey(revisionOfChange(key));
@@ -94,7 +95,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   return {
     nextv: async (count) => {
       const found: Entry[] = [];
-      // Loading stops as soon as there is a result, so a large `count` cannot make the result arbitrarily large.
+      // Load from disk only while `found` is empty. A large `count` then cannot make the result arbitrarily large.
       while (
         found.length < count &&
         (blocks.isLoaded || (found.length === 0 && (await blocks.load(count))))

@@ -6,7 +6,7 @@ import { CHANGE_PREFIX_BYTES } from "../record/record-keys.js";
 import { Scratch } from "../bytes/scratch.js";
 import { copyBytes } from "../tables/entries.js";
 
-/** Reading one change reads its whole pack, so a pack is limited to half a table block. */
+/** Reading one change reads its whole pack, so a pack is limited to half the default size of a LevelDB block. */
 const PACK_BYTES_MAX = 8 * 1024;
 
 /**
@@ -18,7 +18,10 @@ export class ChangeRun {
   readonly #notes = new PackNotes();
   readonly #key = new Scratch();
   readonly #ref = new ChangeRef();
-  /** The changes in [#from, #to) are held back, since they may still form a pack or need the `FOLLOWED` flag (S13). */
+  /**
+   * The changes in #bytes[#from, #to) are not in the batch yet. Depending on the next change, they may become part of a
+   * pack, or need the `FOLLOWED` flag, which says that their revision has a further change (S13).
+   */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;
@@ -37,7 +40,7 @@ export class ChangeRun {
    */
   add(batch: DatabaseBatch, ref: ChangeRef, revision: number, sub: number, superseded: number): void {
     const { bytes, from, to } = ref;
-    // A change of the empty key cannot be packed, because its record key could collide with the pack's key.
+    // A pack's record key looks like that of a change to the empty key. Such a change is therefore never packed.
     const canBePacked = sub === 0 && ref.keyFrom < ref.headerFrom;
     if (canBePacked && this.#canExtendPack(revision, to - from)) {
       if (bytes === this.#bytes && from === this.#to) this.#to = to;

@@ -34,7 +34,10 @@ export interface LevelDatabase extends Records {
   compactRange(start: Buffer, end: Buffer): Promise<void>;
 }
 
-/** LevelDB and the sorted tables combined. A batch must not mix latest versions (`L` records) with other records. */
+/**
+ * LevelDB and the sorted tables combined. The tables hold each key's latest version, in records whose keys start with
+ * `L`. A batch must not mix these `L` records with other records.
+ */
 export interface Database extends Records {
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
@@ -96,8 +99,8 @@ export interface LatestRecords {
   load(): Promise<void>;
   advance(): void;
   /**
-   * Reports how many values the scan had to fetch elsewhere. A later merge may use `filler` to inline them. Call it
-   * before `close`.
+   * Reports how many values the scan had to fetch from the history, because their `L` records did not contain them. A
+   * later merge of the tables may use `filler` to copy such values into the records. Call this before `close`.
    */
   lookedUp?(values: number, filler: EntryFiller): void;
   close(): Promise<void>;
@@ -120,7 +123,10 @@ export interface DatabaseOptions {
   readonly tableBytes: number;
   /** Whether to compress tables with Snappy. */
   readonly compression: boolean;
-  /** The sorted tables are merged into one when scans have wasted this many steps per table entry. See `ScanWaste`. */
+  /**
+   * Controls when scans trigger a merge of all sorted tables. Each outdated entry that a scan skips, and each value
+   * that it fetches from the history, counts as one step. The merge starts at this many steps per table entry.
+   */
   readonly scanStepsPerEntry?: number;
 }
 

@@ -27,8 +27,8 @@ const asked = new Map<string, { readonly unit: Promise<number | null>; readonly 
 
 /**
  * Returns the space of the file system at `path`. macOS and the BSDs count blocks in units of `f_bsize`, but Linux uses
- * `f_frsize`. On Docker Desktop's mounts, `f_bsize` is 256 times as large as `f_frsize`. Node.js 20 and 22 do not
- * expose `frsize`, so this function may have to run stat(1).
+ * `f_frsize`. The two can differ: on Docker Desktop's mounts, `f_bsize` is 256 times as large. Node.js 20 and 22 do not
+ * expose `frsize`, so this function may have to run stat(1) to get it.
  */
 export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
   const stats: StatsFs & { readonly frsize?: number } = await statfs(path);

@@ -11,7 +11,7 @@ const MISSING_BYTES = /: (Invalid argument|No such file or directory)$/;
 export function levelFailure(location: string, error: unknown): unknown {
   const original = error instanceof StoreFailedError ? error.cause : error;
   if (!isError(original)) return error;
-  // The caller must see corruption as such, because a restart can cure an I/O failure but not corruption.
+  // Unwrap corruption, so that the caller does not mistake it for an I/O failure that a restart could cure.
   if (original instanceof StoreCorruptError) return original;
   const isIoError = IO_ERROR.test(original.message);
   const isDamage =

@@ -10,8 +10,9 @@ const HEAD_BYTES = 4;
 const NUMBER_BYTES = 4;
 const TWO_POW_32 = 2 ** 32;
 /**
- * A note describes one pack. It starts with the pack's size, or 0 if the pack itself must be read. Then, for each
- * change, it holds the change's revision minus the revision of the version replaced, or 0 if none was replaced.
+ * A note describes one pack. It starts with the pack's size, or with 0 if the note is incomplete and the pack itself
+ * must be read. One number per change follows: the distance in revisions to the version that the change replaced, or 0
+ * if it replaced none. For example, if revision 100 overwrote a version of revision 70, the number is 30.
  */
 const NOTE_BYTES = NUMBER_BYTES * (1 + PACK_REVISIONS);
 const NO_KEY = Buffer.alloc(0);
@@ -20,12 +21,13 @@ const NO_KEY = Buffer.alloc(0);
 export const UNNOTED = -1;
 
 /**
- * Writes notes that list which versions a run of packs replaces. (A pack is one record with the changes of eight
- * revisions.) Without the notes, the garbage collector would have to read all history, which takes half as much CPU
- * time as writing it did.
+ * Writes notes that list which older versions a run of consecutive packs replaces. (A pack is one record with the
+ * changes of eight revisions.) Without the notes, the garbage collector would have to read the whole history, which
+ * takes half as much CPU time as writing the history.
  *
- * The notes are stored like a change of the empty key at the run's second revision. That revision is packed, so no real
- * change uses this record key. A separate key prefix would make LevelDB's tables overlap and cause compactions.
+ * The notes of a run form one LevelDB record. Its key is the key that a change to the empty key would have at the run's
+ * second revision. That revision is stored in a pack, so no real change uses this key. Giving notes their own key
+ * prefix would make LevelDB's tables overlap, which causes compactions.
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
@@ -59,7 +61,6 @@ export class PackNotes {
     writeUint32(this.#bytes, at, isNoted ? packBytes : 0);
   }
 
-  /** Writes the accumulated notes to the batch and starts a new record. */
   putInto(batch: DatabaseBatch): void {
     const packs = this.#packs;
     this.#packs = 0;

@@ -15,10 +15,11 @@ import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
 
 /**
- * Combines LevelDB, which holds the changes, with the `SortedTables`, which hold the latest version of each key.
+ * Combines LevelDB, which holds the history of changes, with the `SortedTables`, which hold each key's latest version.
  *
- * Changes suit LevelDB because they are written in key order, so its tables never need rewriting. Latest versions do
- * not, because each flush of them spans the whole key space and would overlap every existing table.
+ * Changes suit LevelDB because they are keyed by revision and so arrive in key order. LevelDB never has to rewrite
+ * their tables. Latest versions would suit it badly, because each flush would span the whole key space and overlap
+ * every existing table.
  *
  * A batch writes to only one of the two databases, and a power loss affects each database independently (S1).
  */

@@ -22,7 +22,7 @@ class PendingBatch {
   /** The revision of the batch's last change, or null if it has none. */
   lastRevision: number | null = null;
   sync = false;
-  /** True if the batch must end up in its own LevelDB table. */
+  /** True if the batch must end up in its own LevelDB table. See `writeIsolated`. */
   isIsolated = false;
   /** Settles when the batch is written. It is created on demand. */
   done: Promise<void> | null = null;
@@ -183,7 +183,6 @@ export class WriteQueue {
     await this.handOver(true);
   }
 
-  /** Rejects all current and future waiters with `error`. */
   fail(error: Error): void {
     this.#failure ??= error;
     this.#stopTimer();
@@ -217,7 +216,6 @@ export class WriteQueue {
     return this.#filling;
   }
 
-  /** Starts the next batch if it is awaited or large enough. Otherwise sets a timer for it. */
   #schedule(): void {
     if (this.#writing !== null) return;
     if (this.#aside.length > 0) {

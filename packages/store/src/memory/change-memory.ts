@@ -9,7 +9,7 @@ import { compareKeys } from "../tables/key-order.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
-/** A change's offset in its slab is always below this value, because a large change gets its own slab. */
+/** An address is `slab index * ADDRESSES_PER_SLAB + offset`. No change starts at a larger offset in its slab. */
 const ADDRESSES_PER_SLAB = 2 ** 16;
 const ADDRESSES_MIN = 1_024;
 /** An address array with more entries than this (2 MiB) is not reused. */
@@ -28,8 +28,9 @@ export interface PlacedPut {
 }
 
 /**
- * Stores a memtable's changes in order. They are kept as bytes, because V8's garbage collector would copy each object
- * twice. The write queue reads the changes from here, and so do readers until LevelDB has them.
+ * Stores a memtable's changes in order, in large buffers (slabs). They are kept as bytes, because V8's garbage
+ * collector would copy each object twice. The write queue reads the changes from here. Readers do too, until LevelDB
+ * has the changes.
  */
 export class ChangeMemory {
   readonly #values: ValueSlabs;
@@ -84,7 +85,7 @@ export class ChangeMemory {
     PREFETCHED[0] = (bytes[at] as number) | (bytes[Math.min(at + 60, bytes.length - 1)] as number);
   }
 
-  /** Prevents the reuse of this memory, so that a reader may keep using it after `drop`. */
+  /** Marks this memory as lent to a reader. Lent memory is never reused, so it stays valid after `drop`. */
   lend(): void {
     this.#isLent = true;
   }
@@ -131,7 +132,7 @@ export class ChangeMemory {
     return null;
   }
 
-  /** The returned version refers to the slab, so the slab is marked as lent. */
+  /** Decodes a change. The result points into the slab, so the slab is marked as lent and is never reused. */
   #versionAt(address: number, ref: ChangeRef): Version {
     this.locate(address, ref);
     (this.#slabs[Math.floor(address / ADDRESSES_PER_SLAB)] as Slab).isLent = true;
@@ -139,7 +140,6 @@ export class ChangeMemory {
     return decodeRecord(bytes.toString("latin1", keyFrom, headerFrom), bytes, this.#location, headerFrom, to);
   }
 
-  /** Registers the change at offset `at` of the slab, and returns its address. */
   #note(slab: Slab, at: number): number {
     if (this.#slabs.at(-1) !== slab) {
       this.#slabs.push(slab);

@@ -16,8 +16,8 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * The number of cells per bucket of the hash table. A full bucket evicts an entry, which slows down every miss until
- * the next flush. With 16 cells, that happens to fewer than 1 in 10,000 keys, and with 8 cells to 1 in 200.
+ * The number of cells per hash bucket. A full bucket evicts an entry, and every cache miss must then search the
+ * memtables until the next flush. With 16 cells, fewer than 1 in 10,000 keys cause an eviction (with 8, 1 in 200).
  */
 const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
@@ -29,7 +29,7 @@ const BYTES_PER_CELL = 32;
 export const RING_SHARE = 1 - (CELL_WORDS * WORD_BYTES) / BYTES_PER_CELL;
 /** `dropDeletions` scans the table only once deletions fill this share of the ring. */
 const DELETIONS_SHARE = 1 / 4;
-/** Positions have 32 bits, so the ring must be small enough to wrap at least twice before they overflow. */
+/** A 32-bit position counts the bytes appended to the ring. It must not overflow within two laps of the ring. */
 export const CACHE_BYTES_MAX = 2 ** 30;
 /** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
 const BUCKET_BITS_FROM = 9;
@@ -55,7 +55,6 @@ export class HeaderCache {
   /** The size of the ring and the table together. */
   readonly bytes: number;
   readonly #ring: Buffer;
-  /** The ring, viewed as words. */
   readonly #words: Uint32Array;
   /**
    * The hash table. A cell holds a key's hash and its entry's position with the `TAKEN` bit set, or 0 if it is free. A
@@ -102,7 +101,7 @@ export class HeaderCache {
     this.#cell = -1;
   }
 
-  /** The highest revision that may have been evicted or rejected. A key that is not cached has no newer version. */
+  /** The highest revision that may have been evicted or rejected. An uncached key has no version above it. */
   get lostRevision(): number {
     return this.#lostRevision;
   }
@@ -114,19 +113,19 @@ export class HeaderCache {
     return this.#head < 2 * ringBytes && this.#head + bytesOf(entry) >= 2 * ringBytes;
   }
 
-  /** The size of the entries that a cell points to. Overwritten entries count until the next `dropDeletions`. */
+  /** The total size of all entries in the hash table. Overwritten ones count until the next `dropDeletions`. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
 
-  /** The total size of the values of the live entries, counting only values that were ever cached. */
+  /** The total size of the live entries' values. A value that was never in the value cache counts as 0. */
   get valueBytes(): number {
     return this.#valueBytes;
   }
 
   /**
-   * If there are many deletions, drops those at or below `flushedRevision` and returns true. This does not raise
-   * `lostRevision`, because the tables on disk have those deletions (S15).
+   * If deletions fill more than DELETIONS_SHARE of the ring, drops those at or below `flushedRevision` and returns
+   * true. This does not raise `lostRevision`, because the tables on disk have those deletions (S15).
    */
   dropDeletions(flushedRevision: number): boolean {
     if (this.#deletionBytes <= DELETIONS_SHARE * this.#ring.length) return false;
@@ -176,7 +175,6 @@ export class HeaderCache {
     PREFETCHED[0] = (this.#cells[first] as number) | (this.#cells[first + BUCKET_WORDS / 2] as number);
   }
 
-  /** Prefetches the first entry with this hash into the CPU cache. */
   prefetchEntry(hash: number): void {
     const first = this.#firstCell(hash);
     const cells = this.#cells;
@@ -280,7 +278,6 @@ export class HeaderCache {
     if (isDeletion) this.#deletionBytes += entryBytes;
   }
 
-  /** Adds the entry at `at` to the totals, or subtracts it. */
   #count(at: number, sign: 1 | -1): void {
     this.#liveBytes += sign * this.#entryBytes(at);
     this.#valueBytes += sign * this.#word(at, VALUE_BYTES_AT);
@@ -375,7 +372,7 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // After the first wrap, new entries overwrite old ones. Rather than read their revisions, assume the worst case.
+    // After the first wrap, new entries overwrite old ones. Assume that a lost entry was as new as `newest`.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }

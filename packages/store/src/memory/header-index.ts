@@ -17,9 +17,9 @@ const PART_BYTES_FIRST = 2 * 1024;
 const ROUNDING_BYTES = 256;
 /** A full partition grows by this factor. */
 const GROWTH = 1.5;
-/** A small partition grows faster, because allocating it costs more than its unused space does. */
+/** The growth factor below PART_BYTES_MIN. At such sizes, frequent reallocation costs more than unused space. */
 const SMALL_GROWTH = 3;
-/** The number of replaced partitions kept for reuse. Most partitions have one of two sizes, so a few are enough. */
+/** The number of replaced partitions kept for reuse, one per size. Partitions grow in step, so few sizes occur. */
 const SPARES_MAX = 3;
 
 /**
@@ -34,7 +34,7 @@ export class HeaderIndex {
   readonly #parts: HeaderCache[];
   readonly #partBytesMax: number;
   readonly #firstBytes: number;
-  /** The tables have every version at or below this revision. */
+  /** The tables on disk have every version at or below this revision. */
   #flushedRevision: number;
   readonly #seed = randomBytes(4).readUInt32LE(0);
   #bytes: number;
@@ -78,7 +78,6 @@ export class HeaderIndex {
     for (let i = 0; i < count; i++) this.#partOf(hashes[i] as number).prefetchEntry(hashes[i] as number);
   }
 
-  /** Like `find`, with a hash precomputed by `hashOf`. */
   findHashed(source: Uint8Array, from: number, to: number, hash: number): boolean {
     const part = this.#partOf(hash);
     this.#hash = hash;
@@ -86,7 +85,7 @@ export class HeaderIndex {
     return part.find(source, from, to, hash);
   }
 
-  /** After a miss, the key is known to have no version above this revision. */
+  /** After a miss, the key is known to have no version above this revision. Newer versions were never evicted. */
   get lostRevision(): number {
     return this.#part.lostRevision;
   }
@@ -151,7 +150,7 @@ export class HeaderIndex {
     );
     if (bytes > part.bytes || isHalfDead)
       this.#part = this.#rebuild(this.#hash & (this.#parts.length - 1), bytes, newest);
-    // The key's own entry may have been moved or dropped.
+    // Look up the key again, because its existing entry may have been moved or dropped.
     this.#part.find(entry.source, entry.keyFrom, entry.headerFrom, this.#hash);
   }
 

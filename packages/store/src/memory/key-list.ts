@@ -32,7 +32,6 @@ export class KeyList {
     if (this.#used + length > SLAB_BYTES) {
       this.#slab += 1;
       this.#used = 0;
-      // `clear` may have left a slab to reuse.
       const spare = this.#slabs[this.#slab];
       if (spare === undefined || spare.length < length)
         this.#slabs[this.#slab] = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, length));
@@ -54,7 +53,6 @@ export class KeyList {
     this.#count += 1;
   }
 
-  /** Removes all keys, but keeps most of the memory. */
   clear(): void {
     const large = this.#slabs.findIndex((slab) => slab.length > SLAB_BYTES);
     this.#slabs.length = Math.min(large < 0 ? this.#slabs.length : large, SLABS_KEPT_MAX);

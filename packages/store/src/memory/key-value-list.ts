@@ -8,15 +8,16 @@ const LEASE_AT = 7;
 /** The value offset of an entry that has no value yet. */
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
-/**
- * Up to the usual page size, the list grows in large steps, because an allocation costs as much as adding ten entries.
- */
+/** Below this length, the list grows 32-fold at a time, as an allocation costs as much as adding ten entries. */
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
-/** A read buffer holds blocks read from a table. The list may keep this many bytes of them alive unconditionally. */
+/**
+ * A read buffer holds blocks read from a table. An entry that points into a read buffer keeps the whole buffer alive.
+ * The list may keep this many bytes alive, however few of them its entries use.
+ */
 const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
-/** Larger values are not copied. They fill at least an eighth of their buffer, so keeping it alive wastes little. */
+/** Values above this size are not copied. They fill at least 1/8 of their buffer, so keeping it wastes little. */
 const COPIED_BYTES_MAX = 1_024;
 
 export interface KeyMetadata {
@@ -122,7 +123,6 @@ export class KeyValueList {
     return this.numbers[entry * NUMBERS + 5] as number;
   }
 
-  /** Returns the combined size of an entry's key and value. */
   bytesOf(entry: number): number {
     const { numbers } = this;
     const at = entry * NUMBERS;
@@ -137,8 +137,8 @@ export class KeyValueList {
   }
 
   /**
-   * Returns true if the entry may point into its read buffer instead of being copied. Beyond READ_BYTES_FREE, the
-   * entries must use at least half of the bytes that the list keeps alive (C7).
+   * Returns true if the entry may point into its read buffer instead of being copied. The read buffers that the list
+   * keeps alive may total at most READ_BYTES_FREE plus twice the bytes that its entries use (C7).
    */
   #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
     if (!this.#takesAll || header.valueFrom < 0) return false;
@@ -174,7 +174,6 @@ export class KeyValueList {
     for (let i = 0; i < this.length; i++) yield this.key(i);
   }
 
-  /** Counts the keys that are attached to `lease`. */
   countOf(lease: number): number {
     let count = 0;
     for (let i = 0; i < this.length; i++) if (this.numbers[i * NUMBERS + LEASE_AT] === lease) count += 1;

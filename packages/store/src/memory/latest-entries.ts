@@ -9,7 +9,7 @@ import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 
 const FIRST_KEY = Buffer.alloc(0);
-/** Changes are stored in write order, not key order, so they are prefetched in groups of this size. */
+/** Reading changes in key order jumps around in memory, so they are prefetched in groups of this size. */
 const AHEAD = 32;
 
 /** Produces the table entries for a memtable's latest versions, in key order. */

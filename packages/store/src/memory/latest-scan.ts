@@ -12,9 +12,9 @@ import type { Version } from "../record/version.js";
 import type { WriteQueue } from "../disk/write-queue.js";
 import { performance } from "../bytes/timers.js";
 
-/** The maximum number of keys that a scan visits in one step. */
+/** A scan runs in synchronous steps and may yield between them. A step visits at most this many keys. */
 const KEYS_PER_STEP = 256;
-/** A scan checks the clock this often (C5). Counting keys is not enough, as some keys take 50 times as long. */
+/** A step checks the clock after this many keys (C5). A key limit alone is not enough, as key costs vary 50-fold. */
 const KEYS_PER_CLOCK_CHECK = 16;
 
 export type Order = "ascending" | "descending";

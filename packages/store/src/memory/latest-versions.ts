@@ -27,22 +27,28 @@ const RECORD_KEY = new Scratch();
 const NUMBER_BYTES = 17;
 /** The time that `shrink` may use per event-loop turn (C5). */
 const SHRINKING_TURN_MS = 2;
-/** The value cache may grow to this multiple of the live data. That is enough to keep all but 1 in 3,000 values. */
+/**
+ * The value cache may grow to this multiple of the live data's size. The cache evicts its oldest values first, and at
+ * this size only about 1 in 3,000 live values is old enough to be evicted.
+ */
 const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;
 const NO_SLAB = { slab: 0, start: 0 };
 
 /**
- * Finds the latest version of each key, in memory if possible and otherwise in the tables.
+ * Finds the latest version of each key, in memory if possible and otherwise in the tables on disk.
  *
- * The index caches key headers, and the slabs cache recent values. An index entry is always its key's latest version.
- * After the index has evicted an unflushed version, the tables may be outdated for that key. Until the next flush,
- * every index miss therefore searches the memtables first.
+ * The index caches record headers by key, and the slabs (large buffers) cache recent values. An index entry is always
+ * its key's latest version. A key that is not in the index is normally looked up in the tables. If the index has
+ * evicted a version that is not flushed yet, the tables may be outdated. Until the next flush, every index miss then
+ * searches the memtables first.
  *
- * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts.
- * `putNew` bypasses the index for them, and so does deleting one that is not indexed. This has two consequences:
- * - While such a write is unflushed, an index miss on any numbered key also searches the memtables.
- * - If the index holds a flushed deletion of a numbered key, it counts as a miss, as the key may have been rewritten.
+ * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts. Two
+ * kinds of write therefore bypass the index: `putNew` of a numbered key, and the deletion of a numbered key that is not
+ * indexed. This has two consequences:
+ *   - While such a write is unflushed, an index miss on any numbered key also searches the memtables.
+ *   - If the index holds a flushed deletion of a numbered key, the lookup counts as a miss, because `putNew` may have
+ *     created the key again.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -144,7 +150,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A held version is still the latest, because `add` drops it when a deletion bypasses the index.
+      // A preloaded version cannot be stale. If a deletion bypasses the index, `add` removes the key from `#held`.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
@@ -180,8 +186,8 @@ export class LatestVersions {
   }
 
   /**
-   * Frees the memory of deleted keys and overwritten values after a flush (S15). Slabs for two more memtables of
-   * `flushedBytes` are kept, because a busy store would soon allocate them again.
+   * Frees the memory of deleted keys and overwritten values after a flush (S15). `flushedBytes` is the size of the
+   * flushed memtable. Twice that much memory is kept in addition, because a busy store would soon allocate it again.
    */
   async shrink(flushedBytes: number): Promise<void> {
     const steps = this.#index.shrink(this.#memtables.flushedRevision);
@@ -202,7 +208,7 @@ export class LatestVersions {
     this.#held.set(version.key, version);
   }
 
-  /** Holds a scanned key's version, unless its header (and its value, if `withValue`) is in memory already. */
+  /** Calls `hold` for a scanned key, unless its header (and its value, if `withValue`) is in memory already. */
   holdFound(found: ScannedKey, withValue: boolean): void {
     if (found.isHeld) return;
     if (withValue || !this.#index.find(found.bytes, found.keyFrom, found.keyTo)) this.hold(found.latest);
@@ -232,7 +238,6 @@ export class LatestVersions {
     return this.#header;
   }
 
-  /** Hashes the key in source[from, to) for `prefetch` and `findValue`. */
   hashOf(source: Buffer, from: number, to: number): number {
     return this.#index.hashOf(source, from, to);
   }
@@ -321,7 +326,7 @@ function keyOf({ keySource, keyFrom, keyTo }: PlacedPut): Buffer {
   return key;
 }
 
-/** Checks only one byte. A false positive costs an extra search but does not change any result. */
+/** Checks only for the zero byte before the digits. A false positive merely costs an extra search. */
 function isNumbered(source: Uint8Array, from: number, to: number): boolean {
   return to - from > NUMBER_BYTES && source[to - NUMBER_BYTES] === 0;
 }

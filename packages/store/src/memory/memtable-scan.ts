@@ -39,7 +39,6 @@ export class MemtableScan {
     return this.#first === null ? null : this.#first.ref;
   }
 
-  /** Moves past the key that `head` returned. */
   pass(): void {
     const first = this.#first;
     if (first === null) return;

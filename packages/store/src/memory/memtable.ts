@@ -11,7 +11,7 @@ import { MemtableScan } from "./memtable-scan.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
-/** The approximate size of a slot, without its key. */
+/** The approximate size of a slot (a key's entry in `SortedSlots`), without its key. */
 const SLOT_BYTES = 32;
 
 /** Holds the changes between two flushes, and a slot for each key that points to its latest change. */
@@ -90,7 +90,6 @@ export class Memtables {
     return version;
   }
 
-  /** Searches the memtables for a key's latest version. */
   find(key: Buffer): Version | null {
     for (const memtable of [this.#active, this.#immutable]) {
       const slot = memtable?.slots.find(key) ?? null;
@@ -134,7 +133,6 @@ export class Memtables {
     return this.#active.changes;
   }
 
-  /** Makes the active memtable immutable, and begins a new one. */
   rotate(): void {
     invariant(this.#immutable === null, "one memtable is flushed at a time");
     this.#immutable = this.#active;
@@ -162,7 +160,7 @@ export class Memtables {
     if (flushed?.reuse() === true) this.#spare = flushed;
   }
 
-  /** Yields the versions in memory from `revision` on, oldest first. Nothing may be changed meanwhile. */
+  /** Yields the versions in memory from `revision` on, oldest first. No write may happen during the iteration. */
   *since(revision: number): Generator<Version, void, void> {
     if (this.#immutable !== null) yield* this.#immutable.changes.since(revision);
     yield* this.#active.changes.since(revision);

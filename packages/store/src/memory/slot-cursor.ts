@@ -5,7 +5,7 @@ import { compareKeys } from "../tables/key-order.js";
 /** The number of keys that are prefetched at a time. */
 const AHEAD = 16;
 
-/** The part [from, to) of a run. A run is an array of slots sorted by key. */
+/** The part [from, to) of a run. A run is an array of slots (indexes into a `KeyList`), sorted by their keys. */
 export interface RunPart {
   readonly run: Uint32Array;
   readonly from: number;
@@ -64,7 +64,6 @@ export class SlotCursor {
 }
 
 class RunCursor {
-  /** The current slot and the location of its key. */
   slot = -1;
   readonly keyRef = new MutableKeyRef();
   readonly #keys: KeyList;

@@ -12,8 +12,8 @@ export interface KeyRef {
 export type Locate<Ref extends KeyRef> = (id: number, ref: Ref) => void;
 
 /**
- * Keys are sorted as 64-bit integers. Each integer holds the next five bytes of a key, then the key's remaining length,
- * and then the key's index. The length, capped at six, makes "ab" sort before "ab\0".
+ * Keys are sorted as 64-bit integers. Each integer holds five bytes of a key, padded with zeros, then the key's
+ * remaining length (capped at six), and then the key's index. Without the length, "ab" and "ab\0" would tie.
  */
 const WINDOW_BYTES = 5;
 const MORE = WINDOW_BYTES + 1;
@@ -33,9 +33,9 @@ interface Part {
 }
 
 /**
- * Sorts up to 2^21 ids by their keys, which must be distinct. Each pass packs five bytes of every key into an integer,
- * and lets V8 sort the integers natively. Keys that tie get another pass. Most keys are read only once, whereas a
- * comparison sort would read each about a dozen times.
+ * Sorts up to 2^21 ids by their keys, which must be distinct. Each pass skips the keys' common prefix, packs the next
+ * five bytes of every key into an integer, and lets V8 sort the integers natively. Keys that tie get another pass. Most
+ * keys are read only once, whereas a comparison sort would read each about a dozen times.
  */
 export function sortByKey<Ref extends KeyRef>(
   ids: Uint32Array,

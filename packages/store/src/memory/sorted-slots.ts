@@ -5,8 +5,8 @@ import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
- * New keys are sorted once they reach this count or this total size, which takes 1 to 2 ms (C5). Sorting often also
- * keeps the sort code optimized by V8. Sorting 100,000 keys every ten seconds would take 30 to 170 ms each time.
+ * New keys are sorted once they reach this count or this total size, so that a sort takes only 1 to 2 ms (C5). Frequent
+ * sorts also keep the sort code optimized by V8. Sorting 100,000 keys at once would take 30 to 170 ms.
  */
 const RUN_SLOTS_MAX = 8 * 1024;
 const RUN_KEY_BYTES_MAX = 1024 * 1024;
@@ -14,10 +14,11 @@ const RUN_KEY_BYTES_MAX = 1024 * 1024;
 const MERGED_SLOTS_MAX = 32 * 1024;
 
 /**
- * Keeps a slot for each key of a memtable, with the address of its latest change, and sorts the slots by key.
+ * Keeps a numbered slot for each key of a memtable. The slot holds the address of the key's latest change.
  *
- * New slots are sorted into a run when a reader needs the order, or when there are many. Runs of similar size
- * are merged, so that there are few. Each key is thus sorted once, and merged a few times.
+ * The slots are ordered by key in several sorted arrays, called runs. New slots are sorted into a run when a reader
+ * needs the order, or when many have accumulated. Runs of similar size are merged, to keep the number of runs small.
+ * Each key is thus sorted once and merged a few times.
  */
 export class SortedSlots {
   readonly #keys: KeyList;
@@ -79,7 +80,6 @@ export class SortedSlots {
     return slot;
   }
 
-  /** Points the slot to a newer change of its key. */
   move(slot: number, address: number): void {
     this.#addresses[slot] = address;
   }

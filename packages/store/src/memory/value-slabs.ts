@@ -24,11 +24,12 @@ export interface SlabPosition {
 }
 
 /**
- * Caches values in append-only slabs. When the cache is full, the oldest slab is evicted as a whole. Values that are
- * still being read are copied to a newer slab before that (see `isOld`).
+ * Caches values in append-only buffers, called slabs. When the cache is full, the oldest slab is evicted as a whole. To
+ * keep popular values cached, readers copy a value to a newer slab when its slab gets old (see `isOld`).
  *
- * Written values and read values fill separate slabs, because a memtable keeps the slabs of its changes alive and
- * should not keep read values alive with them. An unreferenced slab is reused, unless a caller was given a view of it.
+ * Values from writes and values read from disk fill separate slabs. A memtable keeps the slabs of its changes alive,
+ * and with shared slabs it would also keep the read values alive. An unreferenced slab is reused, unless a caller was
+ * given a view of it.
  */
 export class ValueSlabs {
   readonly #bytesMax: number;
@@ -125,7 +126,6 @@ export class ValueSlabs {
     return open;
   }
 
-  /** Adds a dedicated slab that holds one large value. */
   #addOwn(slab: Slab): number {
     const number = this.#add(slab);
     this.release(slab);

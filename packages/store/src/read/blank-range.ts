@@ -4,11 +4,11 @@ import { latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
 /**
- * Returns true if the memtables and tables have no record in the range, not even a deletion. Tombstones in the tables
- * also count as records. The check never has to skip over them, so it reads at most one block per table.
+ * Returns true if the memtables and tables have no record in the range. Deletions and the tables' own tombstones count
+ * as records too. The check can therefore stop at the first entry, and reads at most one block per table.
  */
 export async function isBlank({ database, memtables }: ScanSource, range: KeyRange): Promise<boolean> {
-  // One log entry may call this a thousand times. If no call needs the disk, only this line yields (C5).
+  // One log entry may call this function a thousand times without disk I/O, so it must yield explicitly (C5).
   if (!isTimeLeft()) await scanTurn(true);
   if (memtables.scan(range, "ascending").head() !== null) return false;
   const records = database.latest({ ...latestIn(range), reverse: false, isLong: false });

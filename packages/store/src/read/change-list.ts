@@ -8,7 +8,7 @@ import { changesIn, userKeyOf } from "../record/record-keys.js";
 
 const CHANGES_PER_TURN = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
-/** A revision with more changes is read from LevelDB, because reading from memory never yields (C5). */
+/** A revision with more changes than this is read from LevelDB, because reading from memory never yields (C5). */
 const UNWRITTEN_CHANGES_MAX = 4_096;
 
 type ChangesSource = ScanSource & { readonly emptyRevisions: EmptyRevisions; readonly floor: number };
@@ -18,12 +18,12 @@ export interface ChangesLimit {
   readonly maxChanges: number;
   /** The limit on the total size of keys and values. */
   readonly maxBytes: number;
-  /** Allows the list to start at the compaction floor itself, as etcd's watches do. */
+  /** Allows the list to start at the compaction floor, as etcd's watches do. By default it must start above it. */
   readonly fromFloor?: boolean;
 }
 
 export interface ChangeList {
-  /** The changes of complete revisions, ordered by revision and `sub`. */
+  /** The changes of complete revisions, ordered by revision and then by their index within it (`sub`). */
   readonly changes: readonly Change[];
   /** The revision at which to continue. It is the current revision plus 1 if there are no more changes yet. */
   readonly nextRevision: number;

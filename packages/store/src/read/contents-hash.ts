@@ -23,7 +23,7 @@ export type Pace = (tookMs: number) => Promise<void>;
 
 const TWO_POW_32 = 2 ** 32;
 
-/** A run of keys from `start`. It ends at `keysMax` keys or `bytesMax` of keys and values, and has at least one key. */
+/** The keys from `start` on, until `keysMax` keys or `bytesMax` bytes (with values) are reached. At least one key. */
 export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;
@@ -72,7 +72,8 @@ export async function hashContents(
         }
         const valued = source.history.withValue(version, key);
         addKey(hash, key, valued);
-        // A key whose record in the expiry index is lost would never expire, and no other check would notice (S13).
+        // An expiring key needs a record (a mark) in the lease index. If the mark were lost, the key would never expire
+        // and no other check would notice, so it is verified here (S13).
         if (
           isDueTime(version.lease) &&
           source.database.getSync(attachedKey(version.lease, key)) === undefined

@@ -28,7 +28,8 @@ export class History {
     let version = latest;
     while (version.modRevision > revision) {
       const older = stepBack(version, revision);
-      // The predecessor of version 1, if any, is a deletion that may have been garbage-collected (S4).
+      // Version 1 created the key, so the key did not exist just before it. Its predecessor is not read, because that
+      // is a deletion, which may have been garbage-collected (S4).
       if (older === 0 || (older <= revision && version.version === 1)) return null;
       version = this.change(version.key, key, older);
     }

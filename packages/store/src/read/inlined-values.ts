@@ -36,7 +36,10 @@ export class InlinedValues implements EntryFiller {
     return true;
   }
 
-  /** Returns null if the change is missing. That is normal for an old version, and readers detect real losses. */
+  /**
+   * Looks up a value, or returns null if its change is missing. A missing change is not an error here, because the
+   * entry may be outdated and its change garbage-collected. Readers detect real losses.
+   */
   #valueOf(source: Buffer, from: number, to: number, revision: number): ValueRef | null {
     const { database, latest } = this.#source;
     const cached = latest.findValue(source, from, to, revision, latest.hashOf(source, from, to));

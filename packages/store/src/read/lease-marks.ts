@@ -71,9 +71,10 @@ export async function listLeaseMarks(
 }
 
 /**
- * Checks again for a lease mark that a point lookup did not find. The miss may be harmless, because the mark may still
- * have been in the write queue, or the key may have changed. LevelDB 1.20 can also let an old tombstone hide the mark
- * from a point lookup, but not from an iterator.
+ * Checks again for a key's lease mark after a point lookup did not find it. The miss may have been harmless:
+ *   - The mark may still have been in the write queue.
+ *   - The key may have changed since `version`.
+ *   - LevelDB 1.20 can let an old tombstone hide the mark from a point lookup, though not from an iterator.
  * @throws {StoreCorruptError} `version` is still the latest and has no mark (S13).
  */
 export async function expectMark({ database, latest, queue }: MarkSource, version: Version): Promise<void> {

@@ -20,7 +20,7 @@ export class RangeValues {
   /** The memtables' flushed revision when the scan began. */
   readonly #flushedRevision: number;
   #from = 0;
-  /** The number of fetched values that are small enough for a merge to inline. */
+  /** The number of fetched values that are small enough for a later merge to copy into the tables. */
   #small = 0;
 
   constructor(source: RangeSource, entries: KeyValueList) {
@@ -59,7 +59,7 @@ export class RangeValues {
     entries.setValue(at, value);
   }
 
-  /** Reports the number of lookups. After enough lookups, the values are copied into the tables. */
+  /** Reports how many small values were fetched. Many such fetches trigger a merge that copies them into the tables. */
   report(scan: LatestScan): void {
     if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
   }

@@ -27,11 +27,14 @@ export interface RangeQuery {
   readonly maxCreateRevision?: number;
   /** True if applying a log entry depends on this read, which then has priority over other reads. */
   readonly isForEntry?: boolean;
-  /** The number of keys that the read may skip. The read stops when `left` drops below 0. Reads may share it. */
+  /**
+   * A budget for keys that the read visits but does not return. Each such key decrements `left`, and the read stops
+   * when `left` drops below 0. Several reads may share one budget.
+   */
   readonly skips?: { left: number };
   /** The maximum total size of keys and values. At least one entry is returned regardless. */
   readonly maxBytes?: number;
-  /** Called before each step. Returning false cancels the read. */
+  /** Called before each batch of scanned keys. Returning false cancels the read. */
   readonly isWanted?: () => boolean;
 }
 
@@ -93,7 +96,8 @@ class RangeReader {
   readonly #maxBytes: number;
   readonly #skips: { left: number } | null;
   /**
-   * The number of keys per group. It is 1 with `onFound` or `skips`, which must not see keys beyond the result (F1).
+   * The number of keys per group. A group may include keys that `maxBytes` later cuts from the result. Such keys must
+   * not reach `onFound` or count against `skips` (F1), so with either of those the group size is 1.
    */
   readonly #aheadMax: number;
   /** The number of entries whose values have been fetched, and the total size of those entries. */
@@ -141,7 +145,8 @@ class RangeReader {
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // The value of an older version was just read and may be large, so in that case `maxBytes` is checked now.
+    // Normally the group fills up before `maxBytes` is checked. For an older version, the check happens at once,
+    // because its value has just been read from the history and may be large.
     if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);
@@ -184,9 +189,7 @@ const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0
 /** The reused result for a value that is stored inside its record. */
 const INLINE: MutableValueRef = { ...NO_VALUE };
 
-/**
- * Returns the value of `older` if it is given. Otherwise returns the scanned record's value, or null if it has none.
- */
+/** Returns the value of `older` if given, and otherwise the value in the scanned record (null if it has none). */
 function availableValue(
   { history }: ScanSource,
   scanned: ScannedKey,

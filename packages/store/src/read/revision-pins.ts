@@ -3,7 +3,6 @@ export class RevisionPins {
   readonly #pins = new Set<{ readonly revision: number }>();
   #lowest = Number.POSITIVE_INFINITY;
   #snapshots = 0;
-  /** Called when a pin is released or a snapshot is closed. */
   onRelease: () => void = () => undefined;
 
   get lowest(): number {

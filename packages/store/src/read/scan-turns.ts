@@ -44,7 +44,10 @@ function serve(): void {
   wakeNext();
 }
 
-/** Wakes scans one at a time while time is left. A step runs in microtasks, so `nextTick` fires once it is done. */
+/**
+ * Wakes the waiting scans one at a time while time is left. A woken scan runs its step in microtasks, and a `nextTick`
+ * callback queued from a microtask runs after all of them. The next scan is woken from that callback.
+ */
 function wakeNext(): void {
   const first = waiting.shift();
   if (first === undefined) {

@@ -2,8 +2,9 @@ import type { Version } from "./version.js";
 
 /**
  * Takes one step back through a key's versions, from `from` towards `revision`, and returns the revision to read next.
- * The step follows the longest shortcut in `roots` that stays above `revision`. If there is none, it goes to the
- * previous version (0 for none). The whole walk takes O(log n) steps, see `Predecessor`.
+ * Each version has shortcuts to older versions (`roots`). The step follows the longest shortcut that stays above
+ * `revision`. Without such a shortcut, it goes to the previous version (0 for none). The whole walk over n versions
+ * takes O(log n) steps, see `Predecessor`.
  */
 export function stepBack(from: Version, revision: number): number {
   const { roots } = from;

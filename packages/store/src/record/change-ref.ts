@@ -7,9 +7,7 @@ import { readUint32, writeUint32 } from "../bytes/uint32.js";
  */
 export const PACK_REVISIONS = 8;
 
-/**
- * Each change starts with three uint32s: `(header length << 8) | PACKED`, the user key's length, and the total length.
- */
+/** A change starts with three uint32s: `(header length << 8) | PACKED`, the user key length and the total length. */
 export const LENGTHS_BYTES = 12;
 const KEY_BYTES_AT = 4;
 const WHOLE_AT = 8;

@@ -3,7 +3,7 @@ import { BASES_SHIFT, DELETED, FIXED_BYTES, LEASED, basesIn } from "./record.js"
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import type { CheckpointMarks } from "./version.js";
 
-/** The maximum number of varints in a header, not counting the roots copied from its predecessor. */
+/** The maximum number of varints in a header, not counting the tree roots (see `Predecessor`) that it inherits. */
 const NUMBERS_MAX = 12;
 const READER = new VarintReader();
 
@@ -18,10 +18,11 @@ export interface NextVersion {
  * Decodes the header of a key's current version and encodes the header of its next version. One instance is reused, so
  * that a put does not allocate.
  *
- * A key's versions form a list of complete binary trees, newest tree first, as in Myers, "An applicative random-access
- * stack" (1983). A tree of rank r has 2^(r+1) - 1 versions, and the newest is its root. If the two newest trees have
- * equal rank, the next version becomes the root over both. Otherwise it starts a new tree. Each version stores its own
- * rank and the roots of the older trees, which `stepBack` uses as shortcuts.
+ * Headers contain shortcuts, so that a read at an old revision need not visit every version in between. For this
+ * purpose a key's versions form a list of complete binary trees, newest tree first, as in Myers, "An applicative
+ * random-access stack" (1983). A tree of rank r has 2^(r+1) - 1 versions, and its newest version is its root. If the
+ * two newest trees have equal rank, the next version becomes the root over both. Otherwise the next version starts a
+ * new tree. Each version stores its own rank and the roots of the older trees, which `stepBack` follows.
  */
 export class Predecessor {
   /** 0 if the key has no version. */
@@ -42,7 +43,6 @@ export class Predecessor {
   /** Up to two pairs of (checkpoint revision, base), see `#basesFor`. Unused pairs are -1. */
   readonly #bases = [-1, -1, -1, -1];
 
-  /** Resets the object to describe a key that has no version. */
   clear(): void {
     this.modRevision = 0;
     this.createRevision = 0;
@@ -128,8 +128,9 @@ export class Predecessor {
 
   /**
    * Returns the number of bases that the next version must store. A base is the revision that the key had at a
-   * checkpoint, and a rollback restores it. Every version stores its own bases, because a crash may lose any other
-   * version written since the checkpoint (S1). A base is omitted if it equals the version's `previous` field.
+   * checkpoint, and a rollback restores it. There is one base for each checkpoint that a crash could roll back to.
+   * Every version stores its own bases, because a crash may lose any other version written since the checkpoint (S1). A
+   * base is omitted if it equals the version's `previous` field.
    */
   #basesFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;

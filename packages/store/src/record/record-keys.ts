@@ -23,17 +23,20 @@ export interface RecordRange {
 
 const MARKED = 0x82;
 /**
- * The value of a record that needs no value. It is not empty, because classic-level 3.0 leaks 32 bytes for each empty
- * value. Stores written by earlier releases do contain empty marks.
+ * A placeholder value for records whose key says everything. It is not empty, because classic-level 3.0 leaks 32 bytes
+ * for each empty value. Stores written by earlier releases use an empty value instead.
  */
 export const MARK = Buffer.from([MARKED]);
 
-/** Returns true if a MARK has replaced this change record. A real change never starts with MARKED (see record.ts). */
+/** Returns true if the record is a MARK, which under a change key means that the change was garbage-collected. */
 export function isMark(record: Buffer): boolean {
   return record.length === 0 || record[0] === MARKED;
 }
 
-/** A dummy key. Writing it after a flush makes LevelDB report flush errors (S2). No other writer may be active. */
+/**
+ * A dummy key. LevelDB reports a failed flush only on the next write, so this key is written after a flush (S2). It may
+ * be used only while nothing else writes to the database.
+ */
 export const BARRIER_KEY = Buffer.from([BARRIER]);
 
 /** This range sorts after every key, so compacting it only flushes LevelDB's write buffer (S2). */
@@ -83,7 +86,6 @@ export function changesAfter(revision: number): RecordRange {
   return { gte: numberedKey(CHANGE, revision + 1, NO_KEY), lt: Buffer.from([CHANGE + 1]) };
 }
 
-/** Returns the range of a lease's index keys. */
 export function attachedTo(lease: number): RecordRange {
   return { gte: numberedKey(ATTACHED, lease, NO_KEY), lt: numberedKey(ATTACHED, lease + 1, NO_KEY) };
 }
@@ -97,7 +99,6 @@ export function userKeyOf(record: Buffer): Buffer {
   return record.subarray(NUMBERED_PREFIX_BYTES);
 }
 
-/** Reads the revision from the change key that starts at offset `at`. */
 export function revisionOfChange(record: Buffer, at = 0): number {
   const high = record.readUInt32BE(at + 1);
   const low = record.readUInt32BE(at + 5);

@@ -6,6 +6,9 @@ import type { Version } from "./version.js";
 /**
  * The encoding of a version (see docs/internals/storage-format.md). A key's latest version (an `L` record) has the same
  * bytes as its change in the history, except that the `L` record omits a value larger than `inlineValueBytesMax`.
+ *
+ * A header includes two lists. Roots are shortcuts to older versions of the key. Bases are the revisions that the key
+ * had at recent checkpoints, which a rollback restores.
  */
 export const DELETED = 0x01;
 const VALUE_ELSEWHERE = 0x02;

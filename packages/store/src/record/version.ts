@@ -19,7 +19,8 @@ export interface Version {
   /** Shortcuts to older versions, as (rank, revision) pairs, newest first. See `Predecessor`. */
   readonly roots: readonly number[];
   /**
-   * Pairs of (checkpoint revision, the key's revision at that checkpoint), for rollback. They differ between replicas.
+   * Pairs of (checkpoint revision, the key's revision at that checkpoint), which a rollback uses to restore the key.
+   * The pairs differ between replicas, because each replica writes its own checkpoints.
    */
   readonly bases: readonly number[];
   readonly source: Buffer;

@@ -206,7 +206,6 @@ class ChangeOffsets {
     return this.#offsets[index] ?? 0;
   }
 
-  /** Returns the half-open range of indexes of a revision's changes. */
   of(revision: number): readonly [number, number] {
     return [this.#firstFrom(revision), this.#firstFrom(revision + 1)];
   }

@@ -11,7 +11,10 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
-  /** The receiver resumes garbage collection at `collected`. Starting earlier would leave useless removal marks. */
+  /**
+   * `collected` is the revision up to which the history is garbage-collected, and the receiver resumes from there. If
+   * it started earlier, it would write removal marks for changes that it never had.
+   */
   readonly position: Position & { readonly collected: number };
   /** The state other than keys, such as leases and sessions, at `position`. */
   readonly state: Promise<SmallState>;
@@ -96,7 +99,8 @@ export class SnapshotReader {
 
   async #chunk(number: number): Promise<Buffer | null> {
     invariant(number >= this.#released, "a released chunk is not requested again");
-    // The failed chunk's records cannot be read again. Continuing would produce a valid-looking snapshot without them.
+    // After a failure, the records of the failed chunk cannot be read again. Continuing would produce a snapshot that
+    // looks valid but lacks them.
     if (this.#failure !== null) throw this.#failure;
     while (number >= this.#made && !this.#ended && !this.#closed) {
       const chunk = await this.#make();

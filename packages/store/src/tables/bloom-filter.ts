@@ -35,10 +35,7 @@ export class BloomFilter {
     return Number.isInteger(lines) && lines > 0 && Number.isInteger(Math.log2(lines));
   }
 
-  /**
-   * Shrinks the filter to the size needed for `keys` keys, by ORing its halves together. This instance is invalid
-   * afterwards.
-   */
+  /** Returns a filter shrunk to fit `keys` keys, by ORing halves together. This instance becomes invalid. */
   async folded(keys: number): Promise<BloomFilter> {
     const { buffer, byteOffset, length } = this.bytes;
     const words = new Int32Array(buffer, byteOffset, length / Int32Array.BYTES_PER_ELEMENT);

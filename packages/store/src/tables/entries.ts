@@ -1,7 +1,7 @@
 import { compareKeys } from "./key-order.js";
 
 /**
- * An entry has the same layout in memory and on disk:
+ * An entry is a key with its value, or a removal (tombstone). It has the same layout in memory and on disk:
  *
  *     varint  length of the key
  *     varint  length of the value plus 1, or 0 for a removal
@@ -43,7 +43,7 @@ export class EntryOffsets {
   }
 }
 
-/** The offset after the varint that `readRest` last read. It is a variable because returning a pair would allocate. */
+/** The offset after the varint that `readRest` last read. Returning it along with the value would allocate. */
 let restEnd = 0;
 
 /** Reads the rest of a varint that began with the byte `first`. An overlong varint gives an impossibly large value. */

@@ -16,7 +16,6 @@ export async function inTurns(
   }
 }
 
-/** Computes the CRC-32 of a large buffer without blocking the event loop. */
 export async function crcInTurns(bytes: Buffer): Promise<number> {
   let crc = 0;
   await inTurns(bytes.length, (from, to) => void (crc = crc32(bytes.subarray(from, to), crc)));

@@ -1,6 +1,6 @@
 /**
- * The first bytes of a key are compared in a loop, because calling `Buffer.compare` costs as much as 100 iterations.
- * Bytes beyond this length are left to `Buffer.compare`, which is much faster for long common prefixes (C5).
+ * Up to this many leading bytes of a key are compared in a loop, because a call to `Buffer.compare` costs as much as
+ * 100 iterations. The rest is left to `Buffer.compare`, which is much faster for long common prefixes (C5).
  */
 const SHORT_BYTES = 128;
 
@@ -23,7 +23,6 @@ export function compareKeys(
   return aTo - aFrom - (bTo - bFrom);
 }
 
-/** Returns the length of the common prefix of two keys. */
 export function sharedBytes(
   a: Buffer,
   aFrom: number,

@@ -5,9 +5,7 @@ import { BlockScratch } from "./table.js";
 import type { TablesView } from "./table-scan.js";
 import { performance } from "../bytes/timers.js";
 
-/**
- * The time budget per event-loop turn (C5). Counting lookups would not work, because their cost varies a hundredfold.
- */
+/** The time that `findMany` may use per event-loop turn (C5). Lookups vary too much in cost to be counted instead. */
 const LOOKUP_MS = 1;
 
 /** Returns a copy of the key's value, or undefined if the key is absent. */
@@ -23,7 +21,7 @@ export function find({ memory, tables }: TablesView, key: Buffer): Buffer | unde
   return undefined;
 }
 
-/** Looks up many keys, yielding to the event loop. Each table is searched in turn, so nearby keys share block reads. */
+/** Looks up many keys, yielding to the event loop. It searches table by table, so nearby keys share block reads. */
 export async function findMany(
   { memory, tables }: TablesView,
   keys: readonly Buffer[],

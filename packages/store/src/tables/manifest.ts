@@ -58,7 +58,7 @@ function decodeManifest(bytes: Buffer, path: string): Manifest {
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(0, headEnd)));
   if (head === null) throw new StoreCorruptError(path, "the head of a manifest", "another first line");
   const [, format = "", crc = "", length = ""] = head;
-  // This is corruption, not a newer format. A store from a newer release is rejected when its checkpoint is read.
+  // An unknown format means corruption. A store from a newer release is rejected earlier, by its checkpoint.
   if (Number(format) !== MANIFEST_FORMAT)
     throw new StoreCorruptError(path, `format ${MANIFEST_FORMAT}`, format);
   const body = bytes.subarray(headEnd + 1);

@@ -1,6 +1,6 @@
 import type { TableSize } from "./table-writer.js";
 
-/** The number of tables of one tier that triggers a merge. */
+/** Tables are grouped into tiers by size. This many tables in one tier trigger a merge. */
 const FAN_IN = 8;
 /** The maximum table size in the first tier. Each further tier is FAN_IN times larger. */
 const FIRST_TIER_BYTES = 4 * 1024 * 1024;
@@ -20,8 +20,9 @@ export interface MergePlan {
  * Cassandra. Once FAN_IN tables of one tier have accumulated, they are merged along with any smaller tables between
  * them. Each entry is therefore rewritten once per tier.
  *
- * New tables are added only at the front, so small tables behind a larger table never get more neighbours. They are
- * merged right away, because alternating small and large flushes would otherwise leave hundreds of tables.
+ * Only adjacent tables can be merged, and new tables are added at the front. Small tables behind a larger table can
+ * therefore never reach FAN_IN, so they are merged as soon as two are adjacent. Without this rule, alternating small
+ * and large flushes would leave hundreds of tables.
  */
 export function planMerge(tables: readonly TableSize[]): MergePlan | null {
   const tiers = tables.map(({ bytes }) => tierOf(bytes));

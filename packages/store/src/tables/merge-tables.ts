@@ -11,7 +11,8 @@ import type { TableSize } from "./table-writer.js";
 /** Merging this many entries blocks the event loop for about a quarter of a millisecond (C5). */
 const ENTRIES_PER_TURN = 512;
 /**
- * Inlining a value may read LevelDB, so a merge that inlines also yields after TURN_MS. It checks the clock this often.
+ * A merge with an `EntryFiller` may read LevelDB for each entry, which is slow. Such a merge checks the clock after
+ * this many entries, and yields to the event loop once TURN_MS has passed.
  */
 const ENTRIES_PER_CLOCK_CHECK = 16;
 const TURN_MS = 1;
@@ -19,7 +20,7 @@ const TURN_MS = 1;
 const END = Buffer.from([0xff]);
 const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
 
-/** Extends entries during a merge, for example by inlining their values. */
+/** Extends entries during a merge, for example by copying in values that were stored only in LevelDB. */
 export interface EntryFiller {
   /** The entry that `fill` last produced is bytes[0, offsets.to). */
   readonly bytes: Buffer;

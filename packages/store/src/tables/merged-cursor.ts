@@ -39,7 +39,7 @@ export class MergedCursor {
     let cursor = heads[0];
     if (cursor === undefined) return;
     cursor.advance();
-    // Move the cursor to its new position in `heads`. If two cursors are at the same key, the older one advances.
+    // Move the cursor to its new position in `heads`. If two cursors are at the same key, the older entry is skipped.
     let at = 1;
     for (; cursor.isAtEntry && at < heads.length; at += 1) {
       const other = heads[at] as EntryCursor;
@@ -60,7 +60,7 @@ export class MergedCursor {
     if (!cursor.hasEnded) this.#empty.push(cursor);
   }
 
-  /** Inserts a cursor into `#heads` in key order. If two cursors are at the same key, the older one advances. */
+  /** Inserts a cursor into `#heads` in key order. If two cursors are at the same key, the older entry is skipped. */
   #insert(inserted: EntryCursor): void {
     const heads = this.#heads;
     let cursor = inserted;

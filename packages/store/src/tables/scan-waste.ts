@@ -8,15 +8,16 @@ const STEPS_MIN = 100_000;
 
 /**
  * Counts the scan work that merging all tables would save. Each outdated entry that a scan skips is one wasted step,
- * and so is each value that a scan must look up outside the tables.
+ * and so is each value that a scan must fetch from LevelDB because the table entry lacks it.
  *
  * A merge is triggered when the wasted steps have cost about as much time as the merge would. Merging therefore at most
- * doubles the cost of scans, and a store without scans never pays for it. LevelDB's seek compaction is similar.
+ * doubles the cost of scans, and a store without scans never pays for such merges. LevelDB's seek compaction is
+ * similar.
  */
 export class ScanWaste {
   readonly #stepsPerEntry: number;
   #steps = 0;
-  /** The key range that covers all values that were looked up. */
+  /** The key range that covers all scans that fetched values from LevelDB, and the filler that can inline them. */
   #filling: Omit<Filling, "bytesMax"> | null = null;
 
   constructor(stepsPerEntry = SCAN_STEPS_PER_ENTRY) {

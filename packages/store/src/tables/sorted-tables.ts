@@ -25,11 +25,12 @@ import type { TablesView } from "./table-scan.js";
 /** With more tables than this, writers wait for merges. */
 const TABLES_MAX = 64;
 /**
- * A merge pauses for 4 ms between slices of work. Every 12 tables shorten the pause by 1 ms, so that merges catch up.
+ * A merge pauses for up to 4 ms between slices of work. The pause is 1 ms shorter for every 12 live tables, so that
+ * merging speeds up when tables pile up.
  */
 const REST_MS_MAX = 4;
 const TABLES_PER_REST_MS = 12;
-/** A merge may use this share of its spare disk space to inline values. The share is small, as they stay on disk. */
+/** A merge may use this share of `#spareBytes` for copies of LevelDB values. It is small, as the copies stay. */
 const FILLING_SHARE = 1 / 8;
 
 export interface TablesOptions {
@@ -59,7 +60,7 @@ export class SortedTables implements Records {
   #tables: readonly Table[];
   #next: number;
   #revision: number | null;
-  /** Serializes changes to the table list and the manifest. */
+  /** Changes to the table list and the manifest run one at a time, as steps. This promise is the last queued step. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
   readonly #waste: ScanWaste;
@@ -169,8 +170,9 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Durably writes `entries` as a new table. A batch written during the call counts as older than the table, so it must
-   * not use the same keys. `revision` must be an upper bound on the revisions of all records, old and new.
+   * Durably writes `entries` as a new table. A batch that is written during the call counts as older than the new
+   * table, so the batch must not use the same keys. `revision` must be an upper bound on the revisions of all records,
+   * old and new.
    */
   async add(entries: EntrySource, revision: number): Promise<void> {
     this.#assertWritable();
@@ -283,7 +285,8 @@ export class SortedTables implements Records {
 
   /**
    * Pauses a merge, so that it uses about a twentieth of the event loop's time, or more if tables pile up. A large
-   * merge takes minutes, so tables that were added in the meantime are merged here. Otherwise they would stall writers.
+   * merge takes minutes, and the tables added meanwhile could exceed TABLES_MAX and stall writers. This method
+   * therefore also merges the tables that are newer than `newest`, the paused merge's newest input.
    */
   async #pause(newest: Table | null): Promise<boolean> {
     const restMs = REST_MS_MAX - Math.floor(this.#tables.length / TABLES_PER_REST_MS);
@@ -293,8 +296,9 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Returns half of the free disk space minus the size of `tables`. A merge needs as much space as its inputs, and a
-   * full disk would stop the node (W12). If the result is negative, the merge waits until after the next flush.
+   * Returns the disk space that a merge of `tables` leaves unused of its allowance. A merge needs as much space as its
+   * inputs, and may use only half of the free space, because a full disk would stop the node (W12). If the result is
+   * negative, the merge is postponed until after the next flush.
    */
   async #spareBytes(tables: readonly Table[]): Promise<number> {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);
@@ -305,7 +309,6 @@ export class SortedTables implements Records {
     return this.#isClosed || this.#failure !== null;
   }
 
-  /** Replaces adjacent tables with the result of their merge, and removes their files. */
   async #replace(merged: readonly Table[], by: TableSize & { readonly number: number }): Promise<void> {
     const from = this.#tables.findIndex((found) => found === merged[0]);
     await this.#take(by, (table) => this.#tables.toSpliced(from, merged.length, table));

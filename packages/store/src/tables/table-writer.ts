@@ -33,11 +33,10 @@ export class TableWriter {
   #written = 0;
   /** The offset of the current block in `#out`. */
   #blockFrom = 0;
-  /** The current block ends once it reaches this size. */
   #blockBytes = BLOCK_BYTES;
   /**
-   * The current block's key in the index. It is the shortest prefix of the block's first key that sorts after the
-   * previous block.
+   * The current block's key in the index, called its separator. It is the shortest prefix of the block's first key that
+   * sorts after every key of the previous block.
    */
   #separator: Buffer = Buffer.alloc(0);
   #lastKeyFrom = 0;
@@ -66,8 +65,8 @@ export class TableWriter {
   /** Adds the entry in bytes[from, offsets.to). */
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block may exceed BLOCK_BYTES (see `#separate`). End it here if this key would give the next block a short
-    // separator.
+    // A block whose separator is long may grow beyond BLOCK_BYTES (see `#separate`). End such a block now if this key,
+    // as the start of the next block, would need a separator shorter than 1/16 of the current block's size.
     const open = this.#used - this.#blockFrom;
     if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
       this.#endBlock();
@@ -134,7 +133,7 @@ export class TableWriter {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
-    // The index stays in memory. To keep it small, a block with a long separator is allowed to grow larger.
+    // The index stays in memory. To keep it small, a block may grow to 16 times the length of its separator.
     this.#blockBytes = Math.max(
       BLOCK_BYTES,
       Math.min(BYTES_PER_INDEX_BYTE * this.#separator.length, BLOCK_BYTES_MAX),

@@ -44,7 +44,7 @@ export class Table {
   readonly size: TableSize;
   readonly path: string;
   readonly #file: ReadableFile;
-  /** The index keys of all blocks, concatenated, and the offset at which each key ends. */
+  /** The index keys of all blocks, concatenated, and where each ends. Each is a prefix of its block's first key. */
   readonly #firstKeys: Buffer;
   readonly #firstKeyEnds: Uint32Array;
   /** The file offset of each block, followed by the end offset of the last block. */
