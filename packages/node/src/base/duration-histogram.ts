@@ -31,7 +31,6 @@ export class DurationHistogram {
       get: () => ({ name, help, type: "histogram", aggregator: "sum", values: this.#values(name) }),
       reset: () => undefined,
     };
-    // The cast is safe, because the registry uses only the properties defined above.
     registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
   }
 

@@ -228,10 +228,7 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/**
- * Whether `--initial-cluster` replaces the stored member list. It does so only before the cluster has formed, and not
- * if the directory was restored from a snapshot or the operator has switched between --init and --join.
- */
+/** Whether `--initial-cluster` replaces the stored members. A restore or a switch of --init/--join prevents that. */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;

@@ -8,10 +8,7 @@ function pathIn(dataDir: string): string {
   return join(dataDir, "floors.json");
 }
 
-/**
- * Reads how far each other member's log is known to have reached. These watermarks expose a member that restarts from
- * an old copy of its data (R27). A missing or damaged file is harmless, and yields an empty list.
- */
+/** Reads how far the other members' logs are known to have reached (R27). A missing or damaged file yields []. */
 export function readWatermarks(dataDir: string): readonly LogFloor[] {
   try {
     const { fields, isChecked } = parseCheckedJson(readFileSync(pathIn(dataDir), "utf8"));

@@ -66,8 +66,7 @@ export class AppliedSurvey {
   }
 
   /**
-   * Requests `firstReadIndex` as soon as a leader is known. If it were requested only during a slow entry, it would
-   * include that entry, and surveys would fail until the entry is applied.
+   * Requests `firstReadIndex` early. If requested during a slow entry, it would block surveys until that is applied.
    */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;

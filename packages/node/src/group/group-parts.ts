@@ -84,7 +84,6 @@ export interface GroupParts {
   readonly readers: Readers;
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
-  /** Null on a witness. */
   readonly healing: Healing | null;
   readonly applier: Applies;
   readonly checkpointer: Checkpointer;

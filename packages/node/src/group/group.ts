@@ -31,7 +31,6 @@ export class Group {
   readonly time: LeaderCalendar;
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
-  /** Null on a witness. */
   readonly healing: Healing | null;
   readonly #host: GroupHost;
   readonly #parts: GroupParts;
@@ -230,7 +229,6 @@ export class Group {
     if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
   }
 
-  /** `ticks` is the number of ticks that have elapsed since the last call. */
   tick(nowMs: number, ticks: number): void {
     for (let left = ticks; left > 0; left -= 1) {
       this.happened({ kind: "tick" });

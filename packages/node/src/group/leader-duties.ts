@@ -92,7 +92,6 @@ export class LeaderDuties {
     this.#options = options;
   }
 
-  /** Returns the log time for an entry that is encoded now. */
   stampMs(): number {
     return this.#clock.stampMs(this.#options.nowMs());
   }

@@ -24,7 +24,6 @@ export class Leadership {
     return soft === null || soft.leader === null ? null : this.#options.hintOf(soft.leader, soft.currentTerm);
   }
 
-  /** The term that the core last reported, or null before its first report. */
   get term(): Term | null {
     return this.#softState?.currentTerm ?? null;
   }

@@ -39,7 +39,6 @@ export interface TurnOfReads {
   readonly byMajorityId: number | null;
 }
 
-/** The reads that share an id. */
 interface AskedReads {
   readonly readId: number;
   readonly reads: ReadRequest[];
@@ -70,7 +69,6 @@ export class PendingReads {
   readonly #survey: AppliedSurvey | null;
   #isStoreStill = false;
   #arriving: ReadRequest[] = [];
-  /** Reads that must not be granted by a lease. */
   #arrivingByMajority: ReadRequest[] = [];
   #lastReadId = 0;
   readonly #asked = new ByNumber<AskedReads>();

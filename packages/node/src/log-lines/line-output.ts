@@ -1,6 +1,5 @@
 import { setTimeout, type Timer } from "@raftkv/protocol/timers";
 
-/** The retry delay when the output is full. */
 const RETRY_MS = 50;
 /** The retry delay after an error that is likely to last, such as a full disk or a pipe with no reader. */
 const RETRY_FAILED_MS = 1_000;
@@ -18,7 +17,7 @@ export type Flushed = "written" | "full" | "failed";
 export class LineOutput {
   /** The size limit of the queue. The newest line is kept whatever its size. */
   waitingBytesMax: number;
-  /** Formats the line that replaces `count` dropped lines. */
+  /** Formats the "gap line", which is written in place of `count` dropped lines. */
   gapLine: (count: number) => string = (count) => `${count} lines were dropped\n`;
   readonly #writeNow: WriteNow;
   /** The rest of a partly written line. Dropping it would make two lines run together, so it is never dropped. */
@@ -66,7 +65,9 @@ export class LineOutput {
     return flushed;
   }
 
-  /** Writes one line per call, so that processes sharing a pipe do not split each other's lines (PIPE_BUF). */
+  /**
+   * Issues one write per line. A small write to a pipe is atomic, so processes that share the pipe do not mix lines.
+   */
   #writeAll(): Flushed {
     try {
       for (;;) {

@@ -5,7 +5,6 @@ import type { KnobValues } from "../settings/knobs.js";
 import { LineOutput } from "./line-output.js";
 import type { WriteNow } from "./line-output.js";
 
-/** The pause between attempts to flush the log while the process exits. */
 const EXIT_RETRY_MS = 5;
 
 export type LogLimits = Pick<KnobValues, "logUnreadBytes" | "logExitWaitMs">;
@@ -39,7 +38,7 @@ export function droppedLines(): number {
  * stop the process or delay its exit. Call this only in a process that runs nothing but a node.
  */
 export function neverWaitForStandardError(): void {
-  // If both streams have the same reader (`2>&1`, systemd), the final error must follow the queued log lines.
+  // If both streams have the same reader (`2>&1`, systemd), share one queue so that their lines stay in order.
   const output = outputOf(isSameFile(1, 2) ? 1 : 2);
   // `_writev` needs no override. A stream calls it only while a write is pending, and no write here ever is.
   process.stderr._write = (chunk: string | Uint8Array, _encoding, done): void => {

@@ -23,7 +23,7 @@ import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
-/** This is half of the safe integer range. The other half is more revisions than the new cluster can ever use. */
+/** The highest revision after `bumpRevision`. It leaves half of the safe integers for the new cluster's writes. */
 const REVISION_MAX = 2 ** 52;
 
 export interface RestoreOptions {
@@ -232,7 +232,7 @@ async function changedHead(
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 
-/** The options are part of the fingerprint, because different options would produce different replicas. */
+/** Returns `Restored.source`. It covers the restore options, because different options produce different replicas. */
 function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
   const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
   return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);

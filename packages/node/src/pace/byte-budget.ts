@@ -18,7 +18,7 @@ export interface ByteBudgetOptions<T> {
 /** The memory charged for a queued operation in addition to its own bytes. */
 const WAITING_OVERHEAD_BYTES = 256;
 
-/** The time between full scans of the queue is 1 ms per this many waiters, which keeps the cost to a few percent. */
+/** A full scan for expired waiters is followed by 1 ms without scans per this many waiters, to bound the CPU cost. */
 const SCANNED_PER_MS = 1024;
 
 /** The queue array is compacted when it has more than this many unused slots at the front. */
@@ -86,8 +86,8 @@ export class ByteBudget<T extends Permitted> {
   }
 
   /**
-   * Removes and returns expired waiters in order of arrival. Every call checks the front of the queue, because those
-   * waiters are next in line. The rest of the queue is scanned less often as it grows (C5).
+   * Removes and returns expired waiters in order of arrival. Every call checks the front of the queue, so that an
+   * expired waiter is not granted next. The whole queue is scanned only at intervals that grow with its length (C5).
    */
   expire(nowMs: number): T[] {
     if (nowMs < this.#nextExpiryMs) return [];
@@ -96,7 +96,6 @@ export class ByteBudget<T extends Permitted> {
     return this.remove((holder) => holder.expiresAtMs <= nowMs);
   }
 
-  /** Removes and returns the matching waiters in order of arrival. */
   remove(matches: (holder: T) => boolean): T[] {
     if (this.waiting === 0) return [];
     const removed: T[] = [];

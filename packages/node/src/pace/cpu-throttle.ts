@@ -5,7 +5,7 @@ import { processorWaitMs } from "./processor-wait.js";
 const WINDOW_MS = 100;
 /** The CPUs are contended if the event loop spent more than this fraction of the time waiting for a CPU. */
 const WAITED_MAX = 0.05;
-/** A share is a fraction of one CPU. At `SHARE_MAX` the work is never paused. */
+/** The bounds on the share, which is the number of CPUs that the process may use. At `SHARE_MAX` it never pauses. */
 const SHARE_MIN = 0.2;
 const SHARE_MAX = 2;
 /** The share grows by this much per window without contention, and is halved in a window with contention. */
@@ -79,7 +79,6 @@ export class CpuThrottle {
     this.#shareMin = Math.max(this.#shareMin / HURRY_FACTOR, SHARE_MIN);
   }
 
-  /** Resets the minimum share when the work is finished. */
   done(): void {
     this.#shareMin = SHARE_MIN;
   }

@@ -2,7 +2,7 @@ import { performance, setTimeout } from "@raftkv/protocol/timers";
 
 const PAUSE_MS = 1;
 const PAUSE_MAX_MS = 250;
-/** Work of unknown duration pauses for this multiple of its last turn, which limits it to about 170 MB/s. */
+/** `pauseAfterTurn` pauses for this multiple of the turn's duration, which limits the work to about 170 MB/s. */
 const UNKNOWN_FACTOR = 2;
 const UNKNOWN_MAX_MS = 50;
 

@@ -7,10 +7,11 @@ const LATE_MS = 20;
 const EARLY_MS = 1;
 
 /**
- * Counts the ticks that are due, so that late timers do not stretch the election timeout.
+ * Counts the Raft ticks that are due by the clock, so that late timers do not stretch the election timeout.
  *
- * Ticks missed during a stall are dropped. Running them could cause a false timeout, because heartbeats or responses
- * may be waiting unread in a socket. For the same reason, one call counts at most a third of an election timeout (R7).
+ * If the process stalls, the ticks that it missed are dropped. Running them could cause a false election timeout,
+ * because heartbeats or responses may be waiting unread in a socket. For the same reason, `take` returns at most a
+ * third of an election timeout (R7).
  */
 export class TickClock {
   readonly ticksMax: number;
@@ -40,7 +41,7 @@ export class TickClock {
 export interface TickerOptions {
   readonly tickMs: number;
   readonly electionTimeoutMs: number;
-  /** A message from a peer ends the sleep if at least this many ticks are due. */
+  /** `heard` runs the ticks that are due only if there are at least this many. */
   readonly heardTicks: number;
   /** Runs the ticks that are due, and returns how many ticks may pass before the next call. */
   readonly onTicks: (nowMs: number, ticks: number) => number;
@@ -61,14 +62,15 @@ export class Ticker {
   }
 
   /**
-   * Call this before passing a peer's message to the core. It runs the ticks that are already due, which would
-   * otherwise count as silence after the message. It also saves a follower a separate wake-up for those ticks.
+   * Call this before passing a peer's message to the Raft core. It runs the ticks that became due during the sleep. If
+   * they ran after the message, they would count as time in which the peer was silent. Running them now also saves a
+   * follower a separate wake-up.
    */
   heard(): void {
     if (this.#planned > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks)) this.#run();
   }
 
-  /** Ends the sleep when an event has set a deadline. Ticks already due are dropped, to keep the deadline intact. */
+  /** Ends the sleep after an event has started a timeout. Ticks already due are dropped, as they would shorten it. */
   wake(): void {
     if (this.#planned === 1) return;
     this.#clock.take(performance.now());

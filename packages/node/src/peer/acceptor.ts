@@ -38,7 +38,7 @@ const CHECK_MS = 250;
 
 /** Limits on the resources that connections to the peer address may use (C7). */
 export interface AcceptorLimits {
-  /** The time allowed from connecting until the hello is complete. */
+  /** The time allowed from connecting until the peer's first message, the hello, is complete. */
   readonly handshakeMs: number;
   /** The most connections that have not sent a hello yet. */
   readonly waiting: number;
@@ -68,7 +68,7 @@ export interface AcceptorOptions {
   /** Handles a frame from an accepted peer. If it throws, the connection is closed (C6). */
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
   readonly onPing: (peer: PeerHello, data: Buffer) => void;
-  /** Called when the last connection from this peer on this lane has closed. */
+  /** Called when this peer's last connection of one kind ("lane", such as control or bulk) has closed. */
   readonly onLost: (peer: PeerHello) => void;
 }
 
@@ -240,7 +240,7 @@ export class PeerAcceptor {
       setTimeout(() => socket.terminate(), REFUSED_MS).unref();
       return null;
     }
-    // Send the welcome only after `meet` has stored the peer's identity, because the welcome confirms that (R25).
+    // The welcome confirms that this node has stored the peer's identity, so it must come after `meet` (R25).
     socket.send(encodePeerWelcome(this.#options.identity(), Math.min(hello.versionMax, PEER_VERSION_MAX)));
     return hello;
   }

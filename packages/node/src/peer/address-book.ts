@@ -15,7 +15,7 @@ export class AddressBook {
   readonly #listed: ReadonlyMap<string, string>;
   /** The addresses that members advertise, by server id. */
   readonly #advertised = new Map<string, string>();
-  /** By server id: the address at which this node last reached the member, and the address it advertised then. */
+  /** By server id: the address at which this node last reached a member, and the address that the member advertised. */
   readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
   /** The member list that each member reported, by the reporter's server id. */
   readonly #reported = new Map<string, readonly PeerMember[]>();
@@ -32,7 +32,7 @@ export class AddressBook {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#advertised.set(peer.serverId, peer.advertisePeer);
     else this.#advertised.delete(peer.serverId);
-    // Reports are needed only if this node has moved too. Otherwise a member that moved can simply dial this node.
+    // Addresses reported by others are needed only if this node has moved. Otherwise a moved member can dial this node.
     if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
   }
 
@@ -71,9 +71,9 @@ export class AddressBook {
 }
 
 /**
- * Whether a node may have changed its address. Until the first membership change, nodes dial the addresses that they
- * were started with, which may be private routes such as tunnels. Such a route is bypassed only if its member has
- * moved.
+ * Whether a node may have changed its address: it advertises a different address than its own member list has for it,
+ * or the membership has changed since the cluster formed. Otherwise its advertised address is ignored, because other
+ * nodes may have been deliberately configured to reach it by a different route, such as a tunnel.
  */
 function mayHaveMoved({ advertisePeer, members, membersIndex, serverId }: PeerIdentity): boolean {
   return (

@@ -12,7 +12,7 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
       message: `${record.name} belongs to cluster ${record.clusterId}, but ${peer.name} belongs to ${peer.clusterId}`,
     };
   }
-  // This check is unnecessary once the cluster has formed, because the cluster id covers the restored snapshot.
+  // Founding members must be restored from the same snapshot, or all start empty. Later, the cluster id checks this.
   const source = record.restored?.source ?? null;
   if (record.clusterId === null && peer.clusterId === null && source !== peer.restored) {
     return {

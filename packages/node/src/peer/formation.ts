@@ -269,7 +269,8 @@ export class Formation {
     const { members } = peer;
     if (peer.clusterId === null || !members.some((known) => known.name === name && known.serverId === own))
       return;
-    // A founder joins like a new node if the membership changed before it had formed. Other founders may be gone.
+    // An initial member normally forms the cluster with the other initial members. If the cluster's membership has
+    // already changed, some of them may be gone, so this node joins like a new one.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
     if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
     const adopted = members.map((member) => this.#withKnownClient(member));
@@ -333,14 +334,12 @@ function isSame(one: Members, other: Members): boolean {
   );
 }
 
-/** Returns the client addresses of the members that have data. */
 export function memberAddresses({ members }: Formation): MemberAddress[] {
   return members.flatMap(({ client, name, serverId: id, witness }) =>
     client === null || id === null || witness ? [] : [{ name, client }],
   );
 }
 
-/** Describes what the node is waiting for before it can take part. */
 export function whyNotFormed({ missing, record }: Formation): string {
   const { members, name, start } = record;
   if (start === "init") return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;

@@ -15,8 +15,9 @@ export interface ForwardEnds {
 }
 
 /**
- * The lane over which this node forwards requests to the leader. It is dialled on first use, and only while the control
- * lane is up. This way it is never dialled to a member that is down or too old to support forwarding.
+ * The connection ("lane") over which this node forwards client requests to the leader. It is dialled on first use, and
+ * only while the control lane, which carries heartbeats, is up. It is therefore never dialled to a member that is down
+ * or too old to support forwarding.
  */
 export class ForwardLane {
   readonly #dialling: Dialling;

@@ -19,7 +19,6 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;
-/** A connection is considered dead after this many unanswered pings. */
 const PINGS_UNANSWERED_MAX = 3;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
@@ -44,11 +43,10 @@ export interface LaneOptions {
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
   readonly onDown: () => void;
-  /** Schedules the next connection attempt. Defaults to `setTimeout`. */
   readonly retryAfter?: (dial: () => void, delayMs: number) => Timer;
 }
 
-/** A mask of zeros lets both ends skip WebSocket masking. Masking only serves to protect proxies from browsers. */
+/** Sets an all-zero WebSocket mask, so both ends can skip masking. Masking only protects proxies from browsers. */
 function zeroMask(mask: Buffer): void {
   mask.fill(0);
 }
@@ -107,7 +105,7 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
-      // Reset the backoff here, not on connecting, or a peer that keeps closing would be dialled 50 times a second.
+      // Reset the backoff only on a pong, or a peer that accepts and then closes would be dialled every 20 ms.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));
@@ -219,7 +217,8 @@ export class LaneConnection {
     this.#pingsUnanswered = 0;
     const progress = new LinkProgress();
     this.#pingTimer = new Periodic(() => {
-      // Pings queue behind data. While data is still moving, allow extra time for the kernel's buffers to drain.
+      // A ping may be stuck behind data on a slow link. While data is moving, start the count below zero, which gives
+      // the kernel's buffers extra time to drain.
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {

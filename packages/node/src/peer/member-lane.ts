@@ -12,10 +12,11 @@ export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
 export type Dialling = Omit<MemberLaneOptions, "lane" | "address" | "onUp" | "onDown">;
 
 /**
- * One lane to a member whose address may change. A new address takes effect before it is committed (R21), and the
- * commit may need this member's acknowledgement. Since the new address may be mistyped or not in use yet, the old
- * connection is used until the new one is up. While no connection is up, all known addresses are dialled and the first
- * to answer wins.
+ * One kind of connection ("lane") to a member whose address may change.
+ *
+ * A new address takes effect before it is committed (R21), and the commit may need this member's acknowledgement. The
+ * new address may be mistyped or not in use yet, so the old connection is used until the new one is up. While no
+ * connection is up, all known addresses are dialled and the first to answer wins.
  */
 export class MemberLane {
   readonly #options: MemberLaneOptions;
@@ -38,7 +39,6 @@ export class MemberLane {
     return this.#serving !== null;
   }
 
-  /** Dials the addresses that are needed now, and closes the connections to all others. */
   dial(): void {
     if (this.#closed) return;
     const wanted = this.#wanted();

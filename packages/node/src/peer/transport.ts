@@ -32,7 +32,7 @@ import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 
-/** The shortest interval at which a raised watermark is sent to the other members. */
+/** The shortest interval at which this server reports its log's progress to the other members (see `Watermarks`). */
 const SEND_WATERMARK_MS = 250;
 
 /** Returns the size limit of a peer frame. Raft's largest message and the largest entry both fit with room to spare. */
@@ -67,7 +67,10 @@ interface Link {
   readonly forward: ForwardLane;
 }
 
-/** The connections between members. This node dials each lane to every other member, and each member dials back. */
+/**
+ * The connections between members. This node dials every other member once per kind of traffic, or "lane": control
+ * (heartbeats and votes), bulk (entries) and snapshot. Each member dials this node in the same way.
+ */
 export class PeerTransport {
   readonly #options: TransportOptions;
   readonly #certificates: LiveCertificates | null;
@@ -163,7 +166,7 @@ export class PeerTransport {
     );
   }
 
-  /** Repeats every handshake with the new cluster id. Peers ignore frames on connections made without the id (R25). */
+  /** Repeats every handshake once the cluster has formed. Peers ignore frames after one without a cluster id (R25). */
   formed(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
@@ -178,7 +181,7 @@ export class PeerTransport {
     this.#watermarks.tick(nowMs);
   }
 
-  /** Sends this server's watermark to the other members if it has risen (R27). */
+  /** Reports this server's durable term and committed index to the other members, if either has risen (R27). */
   sendWatermark(): void {
     const watermark = this.#watermarks.own();
     if (watermark === this.#sentWatermark) return;
@@ -190,7 +193,6 @@ export class PeerTransport {
     return this.#acceptor;
   }
 
-  /** Whether the control lane to this peer is up. */
   reaches(peer: ServerId): boolean {
     const member = this.#options.formation.member(peer);
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
@@ -209,12 +211,13 @@ export class PeerTransport {
     if (member !== null) this.#links.get(member.name)?.lanes[lane].send(frame);
   }
 
-  /** Returns the lane for forwarding requests to a member, or null if there is no such member. */
   forwardLane(name: string): ForwardLane | null {
     return this.#links.get(name)?.forward ?? null;
   }
 
-  /** Closes the Raft lanes, so that peers notice at once. The snapshot lane stays open to tell them the reason. */
+  /**
+   * Closes all lanes but the snapshot lane, over which a diverged replica still sends its hash. Peers notice at once.
+   */
   leave(): void {
     this.#closed = true;
     for (const { forward, lanes } of this.#links.values()) {

@@ -29,8 +29,8 @@ export interface WatermarksOptions {
  * synced term, and the index up to which its log is both synced and committed. No crash, truncation or snapshot can
  * lower either part. (The last log index can fall, when a later leader replaces an uncommitted suffix.)
  *
- * Members send each other their watermarks and echo them back in every handshake. A server whose current state is below
- * the echo has lost data. A delayed echo is only lower, so it cannot cause a false alarm.
+ * Members send each other their watermarks, and echo them back in every handshake. If a server's term or last index is
+ * below its echoed watermark, it has lost data. An outdated echo is too low, so it cannot cause a false alarm.
  */
 export class Watermarks {
   readonly #options: WatermarksOptions;
@@ -59,7 +59,6 @@ export class Watermarks {
     return this.#own;
   }
 
-  /** Returns the watermarks to send in a handshake. */
   all(): LogFloor[] {
     return [this.own(), ...this.#ofMembers()];
   }
@@ -97,7 +96,9 @@ export class Watermarks {
     void this.save();
   }
 
-  /** Never rejects. A leader first raises its followers' watermarks from their acknowledgements, which are newer. */
+  /**
+   * Saves the others' watermarks, and never rejects. A leader first raises them from its followers' acknowledgements.
+   */
   save(): Promise<void> {
     const { dataDir, onNotSaved, serverId: own, status } = this.#options;
     const { commitIndex = 0, progress = [] } = status() ?? {};

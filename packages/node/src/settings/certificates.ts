@@ -77,7 +77,9 @@ export function remarksOn(
   return remarks;
 }
 
-/** Checks for the serverAuth usage, which members' certificates have and clients' certificates may lack. */
+/**
+ * Whether the certificate may be used by a server (serverAuth). A member's must allow that, and a client's need not.
+ */
 export function isForServers(certificate: X509Certificate): boolean {
   return isFor(certificate, SERVER_AUTH);
 }

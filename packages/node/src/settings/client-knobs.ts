@@ -177,7 +177,7 @@ export const CLIENT_KNOBS = {
   maxLeaseKeys: {
     default: 100_000,
     min: 1,
-    // Deleting ten times as many keys would exceed Node's heap limit on every replica, and again after each restart.
+    // Deleting a lease with ten million keys would exceed Node's heap limit on every replica, again at each restart.
     max: 1_000_000,
     unit: "count",
     description: "keys per lease; deleting them takes about 500 bytes of heap each",

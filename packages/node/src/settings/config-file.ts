@@ -40,7 +40,6 @@ export class ConfigFile {
       );
     }
     const { contents } = document;
-    // A file that is empty or has only comments is valid.
     if (contents === null || (yaml().isScalar(contents) && contents.value === null)) return;
     if (!yaml().isMap(contents))
       throw new ConfigurationError(flag, path, 'one map in YAML, as in "tick-ms: 10"');
@@ -128,7 +127,6 @@ function distance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
-/** Opens the file named by `--config` or RAFTKV_CONFIG, or returns null if neither is set. */
 export function openConfigFile(flag: string | undefined, variable: string | undefined): ConfigFile | null {
   const text = flag ?? variable ?? "";
   if (flag === undefined && text.trim() === "") return null;

@@ -8,7 +8,7 @@ import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./stream-knobs.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 
-/** The knobs that 0.1.0 does not have. */
+/** The numeric settings ("knobs") that were added after raftkv 0.1.0. */
 type LaterKnob =
   | keyof (typeof AUTH_KNOBS & typeof ETCD_KNOBS & typeof HTTP2_KNOBS & typeof STREAM_KNOBS)
   | "logExitWaitMs"

@@ -5,9 +5,10 @@ import type { Environment, Given } from "./settings.js";
 import { UNSEEN, visible } from "../base/visible-text.js";
 import { holdsData } from "./holds-data.js";
 
-// Env files, systemd units and YAML keep the quotes and variables that a shell would remove or expand. Taken literally,
-// such a path names the wrong directory, where --init would create an empty cluster. Stripping the quotes is not safe
-// either, because an earlier start may have stored data under the literal name. Such paths are therefore rejected.
+// A shell removes the quotes from a path and expands its variables, but env files, systemd units and YAML may not.
+// Taken literally, such a path names the wrong directory, where --init would create an empty cluster. Stripping the
+// quotes is not safe either, because an earlier start may have stored data under the literal name. Such paths are
+// therefore rejected.
 
 export interface Surroundings {
   /** The base for relative paths. It defaults to the process's working directory. */

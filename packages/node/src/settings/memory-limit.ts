@@ -2,7 +2,7 @@ import { MIB } from "./knob.js";
 import { KNOBS } from "./knobs.js";
 import type { KnobName } from "./knobs.js";
 
-/** The largest share of a memory limit that each cache takes by default. */
+/** The largest fraction of the process's memory limit that each cache takes by default. */
 const SHARES: Partial<Record<KnobName, number>> = {
   storeHeaderBytes: 1 / 8,
   storeCacheBytes: 1 / 16,
@@ -10,16 +10,16 @@ const SHARES: Partial<Record<KnobName, number>> = {
 };
 const MEMTABLE_SHARE = 1 / 16;
 const BLOCK_CACHE_SHARE = 1 / 64;
-/** At this limit the two shares above reach the store's own defaults. */
+/** From this memory limit on, the two shares above would be at least the store's defaults, so the defaults are used. */
 const ROOMY_BYTES = 1024 * MIB;
-/** Below this limit, the garbage that a lazy collector leaves would be a large part of the memory. */
+/** Memory counts as tight below this limit, since uncollected garbage would then take up a large part of it. */
 const TIGHT_BYTES = 512 * MIB;
-/** Node.js itself takes much of such a limit, so no cache gets more than this share. */
+/** When memory is tight, Node.js itself uses much of it, so no cache gets more than this share. */
 const TIGHT_SHARE_MAX = 1 / 16;
 
 /**
- * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js documents 0 for no limit, but
- * reports 2^64 or nearly 2^63 in a cgroup without one. Every share of such a number exceeds the usual defaults.
+ * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js is documented to report 0 if there
+ * is no limit, but in an unlimited cgroup it reports 2^64 or nearly 2^63. Such a number works like Infinity here.
  */
 function limitBytes(): number {
   const bytes = process.constrainedMemory();

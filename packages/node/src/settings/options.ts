@@ -60,7 +60,7 @@ export const MEMBERS_ALLOWED =
   `NAME=HOST:PORT,… for at most ${MEMBERS_MAX} members with each name and each address once, none of them 0.0.0.0 or [::], as in n1=127.0.0.1:7501,n2=127.0.0.1:7502; ` +
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
 const WITNESS_SUFFIX = "/witness";
-/** The value limit of 0.1.0. It is the default if the frame limit is too small for the current default. */
+/** The default `--max-value-bytes` of 0.1.0. It is used if `--max-frame-bytes` is too small for today's default. */
 const RELEASED_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {
@@ -101,7 +101,6 @@ function parseStatusAccess(text: string): (typeof STATUS_ACCESSES)[number] | nul
   return STATUS_ACCESSES.find((access) => access === text.trim().toLowerCase()) ?? null;
 }
 
-/** Accepts on/off, true/false and 1/0. */
 function parseOnOff(text: string): "on" | "off" | null {
   const word = text.trim().toLowerCase();
   if (["on", "true", "1"].includes(word)) return "on";
@@ -126,7 +125,7 @@ function readKnobs(settings: Settings): KnobValues {
   return { ...knobs, maxValueBytes: RELEASED_VALUE_BYTES };
 }
 
-/** Returns the smallest frame limit that fits the largest put, with an overhead of a sixteenth or at least 4 KiB. */
+/** Returns the smallest frame limit that fits the largest put plus overhead: 1/16 of the put, and at least 4 KiB. */
 function leastFrameBytes({ maxKeyBytes, maxValueBytes }: KnobValues): number {
   const largestPut = maxKeyBytes + maxValueBytes;
   return largestPut + Math.max(4096, largestPut >> 4);
@@ -233,7 +232,6 @@ function checkOwnEntry(
   );
 }
 
-/** Checks that --witness agrees with this node's entry in the member list. */
 function checkWitness(
   settings: Settings,
   name: string,

@@ -1,6 +1,6 @@
 import { LOG_LEVELS } from "./log-levels.js";
 
-/** A non-numeric setting. Like a knob, it can be given as a flag, a variable or a config file key. */
+/** A non-numeric setting. It can be given as a flag, an environment variable or a config file key. */
 export interface Setting {
   readonly kind: "text" | "switch";
   /** The default value, or null if there is none. */

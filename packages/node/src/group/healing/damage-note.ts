@@ -8,10 +8,8 @@ function pathIn(directory: string): string {
 }
 
 /**
- * Records the damage in a note, so that the store does not serve after a restart (S12). Returns false if the disk is
- * full.
- * @param generation identifies the damaged store, or 0 if unknown. A store installed from a snapshot has a new
- * generation, so the note does not apply to that store.
+ * Records the damage, so that the store does not serve after a restart (S12). Returns false if the disk is full.
+ * @param generation identifies the damaged store (0 if unknown), so that the note does not apply to its replacement.
  */
 export function saveDamageNote(directory: string, generation: number, damage: StoreCorruptError): boolean {
   const { expected, file, found } = damage;

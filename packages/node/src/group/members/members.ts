@@ -279,7 +279,6 @@ export class Members {
     this.#options.step({ kind: "transferLeadership", to });
   }
 
-  /** Answers the request in progress if it has finished. */
   #settle(): void {
     const { leader, raft } = this.#options;
     const request = this.#active;

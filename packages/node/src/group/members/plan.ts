@@ -140,10 +140,7 @@ export function removalOf(id: ServerId, { directory }: MembersView): MembershipC
   return { members: [{ kind: "remove", id }], joint: "auto", directory: { members, removed } };
 }
 
-/**
- * Returns why this set of voters is unsafe, or null. A majority must be alive, unless `force` is set. Witnesses must
- * always be fewer than half (R24).
- */
+/** Returns why these voters are unsafe, or null: half are witnesses (R24), or, without `force`, too few are alive. */
 function riskOf(
   voters: readonly ServerId[],
   witnessIds: readonly ServerId[],

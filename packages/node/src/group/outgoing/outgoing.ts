@@ -77,8 +77,8 @@ export class Outgoing {
   }
 
   /**
-   * Whether this is an empty append that would overtake appends queued for a disk read. Such an append is dropped. That
-   * must happen before `CommitNotices` sees it and discards a held notice in its favour.
+   * Whether this is an empty append that would overtake appends waiting for a disk read. Such an append is dropped
+   * before `CommitNotices` sees it, since it would otherwise replace a held notice that is still needed.
    */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
@@ -105,7 +105,6 @@ export class Outgoing {
         batches.set(key, batch);
       }
       const bytes = ready.kind === "appendRequest" ? ready.entries.length : 0;
-      // Send the batch before it grows too large. A frame holds several small messages or one large message.
       if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
         this.#emit(peer, lane, batch.wire);
         batch.wire = [];

@@ -42,7 +42,6 @@ export class Checkpointer {
     this.#options = options;
   }
 
-  /** The index of the latest checkpoint since the node started, or null if there has been none. */
   get lastIndex(): LogIndex | null {
     return this.#lastIndex;
   }

@@ -4,10 +4,7 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/**
- * The term in the messages of a snapshot that a member requested to replace its damaged store. No leader has term 0, so
- * older raftkv versions ignore these messages.
- */
+/** The term of all messages about a snapshot that replaces a damaged store. Older versions ignore term 0. */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */

@@ -56,7 +56,6 @@ export interface SnapshotCounts {
 /** Sends, receives and installs the snapshots of a data member (R23, S10). */
 export class GroupSnapshots {
   readonly #options: GroupSnapshotsOptions;
-  /** Shared by all outgoing snapshots. */
   readonly #bandwidth: Bandwidth;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;

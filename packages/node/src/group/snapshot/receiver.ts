@@ -61,8 +61,7 @@ export class SnapshotReceiver {
   /** The complete snapshot, until it is installed or discarded. */
   #complete: Incoming | null = null;
   /**
-   * Forbids deleting the snapshot's files. It is set during an installation and stays set if that is cancelled, because
-   * the log may already start at this snapshot (S10).
+   * True during an installation and after a cancelled one, because the log may already start at this snapshot (S10).
    */
   #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
@@ -101,14 +100,12 @@ export class SnapshotReceiver {
     if (this.given !== null) this.#complete = null;
     const incoming = this.#incoming;
     const { from, term, base } = wanted;
-    // Keep the current stream if it has the same sender and term, and its snapshot is at or after the wanted index.
     if (incoming?.wanted.from === from && incoming.wanted.term === term && incoming.base.index >= base.index)
       return;
     this.#drop();
     this.#fetch(wanted, nowMs);
   }
 
-  /** Discards the snapshot that is being received or waiting to be installed. */
   discard(): void {
     this.#wanted = null;
     this.#drop();
@@ -154,7 +151,6 @@ export class SnapshotReceiver {
     });
   }
 
-  /** Discards a partial snapshot, and waits for the queued disk operations. */
   async stop(): Promise<void> {
     this.#wanted = null;
     this.#drop();

@@ -66,7 +66,6 @@ export class SnapshotSender {
       if (message.kind !== "installSnapshot" || !message.withData) continue;
       const before = this.#followers.get(message.to);
       const transfer = before?.announced.term === message.term ? (before.transfer ?? null) : null;
-      // An open stream is reused if its snapshot is at or after the announced index.
       const kept = transfer !== null && transfer.base.index >= message.base.index ? transfer : null;
       if (before !== undefined && before.transfer !== kept) this.#close(before);
       this.#followers.set(message.to, {

@@ -8,10 +8,7 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
-/**
- * Each acknowledgement lowers the resend timeout to no less than this fraction of its value. Without this limit, a
- * burst of acknowledgements would make a slow link look fast.
- */
+/** One acknowledgement shrinks the resend timeout by at most 1/16, as a burst of them makes a slow link look fast. */
 const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {

@@ -39,7 +39,6 @@ export interface ClusterClockOptions extends Clocks {
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
   #round = { startMs: -Infinity, askedMs: -Infinity, ownOffsetMs: 0, isDecided: false };
-  /** The responses in this round. */
   readonly #readings = new Map<ServerId, ClockReading>();
   /** The previous round's responses. They are used for members that have not responded in this round yet. */
   #earlierReadings: ClockReadings = new Map();

@@ -57,10 +57,7 @@ export class KeyExpiry {
     return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
   }
 
-  /**
-   * Scans for expired keys, and advances `#from`. It never advances `#from` beyond `appliedMs`, because an entry that
-   * is not applied yet may add a key that expires at any later time.
-   */
+  /** Scans for expired keys. `#from` never passes `appliedMs`, since new keys may expire at any time after that. */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
     const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;

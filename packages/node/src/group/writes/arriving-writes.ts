@@ -37,7 +37,6 @@ export class ArrivingWrites {
   #heldSinceMs: number | null = null;
   /** The session id if all writes of the last batch were pipelined by a single session, otherwise 0. */
   #pipelineSession = 0;
-  /** The number of writes since the last batch that were forwarded by other members. */
   #forwarded = 0;
   /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
   #hasCrowdLeft = false;

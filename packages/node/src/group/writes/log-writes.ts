@@ -2,10 +2,7 @@ import type { GroupId, LogWriter, StorageWrite } from "raft-ts";
 import type { ArrivingWrites } from "./arriving-writes.js";
 import type { EntryBodies } from "./entry-bodies.js";
 
-/**
- * The disk counts as stalled after this many ticks without a completed write, and leadership is then transferred. The
- * limit is high enough to tolerate one slow sync. It is in ticks so that a pause of the process does not count.
- */
+/** The disk is stalled after this many ticks without a completed write. One slow sync must not reach the limit. */
 const STALLED_TICKS = 500;
 
 export interface LogWritesOptions {
