@@ -11,10 +11,7 @@ import { windows } from "./windows.js";
  */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
-/**
- * The budget of phase 1 in `decide`, in model steps per operation. A model step tries one operation on one state. Most
- * histories need only one or two steps per operation.
- */
+/** The budget of phase 1, in steps (attempts to place an operation) per operation. One or two usually suffice. */
 const NARROW_STEPS_EACH = 50;
 const NARROW_STEPS_MIN = 500_000;
 /** A window is a slice of the history with this many completed operations. Small ones are cheapest to search. */

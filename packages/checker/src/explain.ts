@@ -17,10 +17,7 @@ export interface Violation<O extends Operation = Operation> {
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /**
-   * The position in the history from which `window` is not linearizable, whatever value the key had at that point. Null
-   * if the violation depends on the key's initial state.
-   */
+  /** From this position on, the history is invalid whatever the key held. Null if the initial state matters. */
   readonly since: number | null;
   /** The number of operations from `since` on that are not in `window`. Their responses are ignored. */
   readonly others: number;

@@ -7,10 +7,7 @@ import type { Model } from "./model.js";
 import { validateHistory } from "./validate.js";
 
 export interface CheckOptions {
-  /**
-   * The limit on search steps over all keys, where a step tries one operation on one state of the model. The default is
-   * 200 million, which takes tens of seconds.
-   */
+  /** The limit on attempts to place an operation, over all keys. The default of 200 million takes tens of seconds. */
   readonly maxSteps?: number;
   /** The limit on search states cached per key. The default is 2 million, which takes a few hundred megabytes. */
   readonly maxConfigurations?: number;

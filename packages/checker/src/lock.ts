@@ -97,10 +97,7 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   });
 }
 
-/**
- * Visits each of `operations` that was called after at least one of `earlier` had returned. Among those that had
- * returned, `highest` is the one with the highest token.
- */
+/** Visits each operation with `highest`, the highest-token operation that returned before its call, if any. */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],

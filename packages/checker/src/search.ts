@@ -44,10 +44,7 @@ interface Frame<State> {
   readonly next: Cursor | null;
 }
 
-/**
- * A position among the candidates to place next. Completed operations are tried first, starting at `node` in the
- * `OrderList`. Open operations are tried after them, starting at the index `open`.
- */
+/** The next candidate to try: completed operations from list node `node`, then open ones from index `open`. */
 interface Cursor {
   readonly node: number;
   readonly open: number;
@@ -61,9 +58,9 @@ const NONE = Symbol("none");
  *
  * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
  *   operation earlier never invalidates an order.
- * - Open operations, whose outcome is unknown, are tried last. Those with the same effect form a class, and only the
- *   oldest unused one of each class is tried. An open operation is skipped if the next operation would reach the same
- *   state without it, or if no possible successor needs its effect.
+ * - Open operations, whose outcome is unknown, are tried last. Open operations with the same effect form a class, and
+ *   only the oldest unused one of each class is tried. An open operation is skipped if the next operation would reach
+ *   the same state without it, or if no possible successor needs its effect.
  *
  * Reads therefore never make the search branch, and an open operation does so only where a client saw its effect.
  */

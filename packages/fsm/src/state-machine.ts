@@ -52,7 +52,7 @@ export interface HashPoint {
   readonly floor: number;
   /** The first key of the portion to compare, or null to compare everything. */
   readonly start: Uint8Array | null;
-  /** Encodes the small state. A caller must call this before the next entry is applied and consume every slice. */
+  /** Encodes the state other than keys. Call it before the next entry is applied, and consume every slice. */
   readonly state: () => SmallStateSlices;
 }
 
@@ -116,7 +116,7 @@ export class StateMachine {
     return this.#state.calendar;
   }
 
-  /** Returns a revision that the store had reached at this elapsed time (F11), or 0 if none is known. */
+  /** Returns a revision that the store had reached at `elapsedMs` (see `Calendar`, F11), or 0 if none is known. */
   revisionAt(elapsedMs: number): number {
     const { calendar } = this.#state;
     if (!calendar.isCurrent) return 0;
@@ -177,12 +177,12 @@ export class StateMachine {
    * `answerBytesMax`, the call returns early and leaves the remaining entries to the next call.
    *
    * The entries share one write batch, unless an entry reads more than single keys. In that case the batch so far is
-   * submitted, the entry's data is loaded, and its changes are written ahead so that it takes effect in one event-loop
-   * turn. Changes are readable at once, but results may be sent only when the promise resolves (see
-   * `Store.applyMutationsRaft`).
+   * submitted and the entry's data is loaded. The entry's changes are then written over several event-loop turns, and
+   * all take effect at once. Changes are readable immediately, but results may be sent to clients only when the promise
+   * resolves (see `Store.applyMutationsRaft`).
    *
-   * An exception here is never the entry's fault. It fails the store, and the node must stop or its replica would
-   * diverge (F4).
+   * An invalid request yields a refusal, so an exception means that this replica is at fault. It puts the store in a
+   * failed state, and the node must stop, or its replica would diverge (F4).
    */
   async apply(
     entries: readonly CommittedEntry[],

@@ -21,10 +21,7 @@ export interface KvState {
   readonly revisionFloor: number;
 }
 
-/**
- * Summarizes what the responses for this key report. States leave out any detail that no response reports, so that the
- * search has fewer distinct states to visit.
- */
+/** Which details this key's responses report. States omit the other details, so the search visits fewer states. */
 interface Observed {
   readonly values: ReadonlySet<string>;
   /** The largest reported version, or 0. All versions above it are treated as equal. */

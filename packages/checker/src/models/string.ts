@@ -6,10 +6,7 @@ import type { Identity, KeyModel, Model } from "../model.js";
 /** The key's value. It is a `Prefix` if some get returned a string that starts with the value, or else `OTHER`. */
 export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
-/**
- * The first `length` characters of a string that a get returned. In the sorted list of all such strings, those at the
- * indexes [from, to) start with this prefix.
- */
+/** A prefix of `length` characters. In the sorted list of strings that gets returned, [from, to) start with it. */
 interface Prefix {
   readonly from: number;
   readonly to: number;

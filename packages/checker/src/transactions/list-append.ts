@@ -164,10 +164,7 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/**
- * Makes each transaction follow every transaction that returned before it was called. The edges pass through a chain of
- * auxiliary nodes, one per return, which keeps the number of edges linear.
- */
+/** Orders each transaction after all that returned before its call. A chain of helper nodes keeps the edges few. */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;

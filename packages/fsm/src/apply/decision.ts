@@ -13,11 +13,11 @@ import { refuseStreamKeys } from "../stream/reserved-keys.js";
 import { decideTxn } from "./txn.js";
 
 /**
- * The outcome of an entry that reads more than single keys. The outcome is computed before the entry takes effect, so
- * that up to 100,000 changes can be written ahead over several event-loop turns (C5).
+ * The outcome of a log entry that reads ranges, leases or streams. Such an entry can make 100,000 changes, so they are
+ * written over several event-loop turns, and then all take effect at once (C5).
  */
 export interface Decision {
-  /** Each step adds one change to the batch or does a small amount of preparatory work. */
+  /** Each call of `next` adds one change to the batch or does a small amount of preparatory work. */
   readonly changes: Iterator<unknown>;
   /** Called after the last change, in the event-loop turn in which the entry takes effect. */
   readonly conclude: () => CommandResult;
@@ -29,7 +29,7 @@ export interface DecisionContext {
   readonly state: MachineState;
   /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
-  /** If this entry is the first of its term, the log time at which it renews all leases (F5). Otherwise null. */
+  /** The first entry of a term renews all leases (F5). For that entry, the log time of the renewal. Otherwise null. */
   readonly renewedMs: number | null;
 }
 
@@ -57,7 +57,8 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       return { changes: deletions(batch, keys), conclude };
     }
     case "clock": {
-      // Only leases whose keys were loaded expire now. The next clock entry handles the rest (F5).
+      // One clock entry deletes a limited number of keys, so it may not have loaded all overdue leases. Only the loaded
+      // leases expire now, and the next clock entry handles the rest (F5).
       const leases = [...loaded.leases.keys()].filter((id) => state.leases.isDue(id, logTimeMs, renewedMs));
       const keys = keysOf(leases, loaded);
       return { changes: deletions(batch, keys), conclude: () => expire(leases, keys.length, context) };
@@ -84,7 +85,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** Handles an append that first needed a store lookup, either to create its stream or to run `lookAhead`. */
+/** Handles an append that needed a store lookup first: the stream is new, or its periodic `lookAhead` was due. */
 function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);

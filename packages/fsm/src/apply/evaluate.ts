@@ -170,10 +170,12 @@ function grantLease(
 ): CommandResult {
   const { leases, leaseIds } = state;
   const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
-  // The second condition catches a handle that old versions of keys still use for a different lease id.
+  // A chosen id that is negative or too large is mapped to a substitute lease number. That number is taken if a live
+  // lease has it, or if old versions of keys still use it for a different id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
     return refused("LEASE_EXISTS", { lease });
-  // OVERLOADED is not recorded in the session, so a retry gets a new index and with it a new lease number.
+  // Both the index and the spare number are taken. The session does not record OVERLOADED, so a retry is executed
+  // again, at a new index and thus with a new lease number.
   if (leases.has(lease)) return refused("OVERLOADED", { lease });
   const { leasesMax } = state.settings;
   if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });

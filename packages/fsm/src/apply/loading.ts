@@ -19,7 +19,7 @@ import { ENTRY_BYTES, entryBytes } from "../command/result-codec.js";
 /** A range compare reads from the store in pages of at most this many keys and bytes. */
 const COMPARE_PAGE_KEYS = 1000;
 const COMPARE_PAGE_BYTES = 1024 * 1024;
-/** The keys of expired leases are loaded in parallel, because no entry can be applied in the meantime. */
+/** How many expired leases load their keys in parallel. Loading must be quick, since it blocks later entries. */
 const LEASES_AT_ONCE = 32;
 
 export type Found = Omit<RangeResult, "revision">;
@@ -39,9 +39,9 @@ export interface Loaded {
   readonly branches: ReadonlyMap<Txn, boolean>;
   /** The result of each range get on the executed path, as of before the entry. */
   readonly ranges: ReadonlyMap<TxnGet, Found>;
-  /** The keys that existed before the entry, for each range delete and each get in `stale`. */
+  /** The keys that were in the range before the entry, for each range delete and each get in `stale`. */
   readonly keys: ReadonlyMap<TxnDelete | TxnGet, FoundKeys>;
-  /** Operations whose range overlaps an earlier write of the same transaction. */
+  /** Operations whose range overlaps an earlier write of the same transaction, so the stored keys are out of date. */
   readonly stale: ReadonlySet<TxnDelete | TxnGet>;
   /** The keys of the leases that expire or are revoked, in order of expiry. */
   readonly leases: ReadonlyMap<number, readonly { readonly key: Uint8Array }[]>;
@@ -148,9 +148,9 @@ class Loader implements Loaded {
   /** The remaining number of keys that gets may scan without returning them. Scans block later entries (C7). */
   readonly #skips: { left: number };
   #compared = 0;
-  /** The number of keys found so far by range deletes and stale gets. */
+  /** The number of keys found so far by range deletes and by the gets in `stale`. */
   #keys = 0;
-  /** The total size of the results of the gets that are not stale. */
+  /** The total size of the results of the gets that are not in `stale`. */
   #answerBytes = 0;
 
   constructor(store: Store, state: MachineState, current: CurrentKeys) {
@@ -183,7 +183,7 @@ class Loader implements Loaded {
 
   async #append(append: TxnAppend): Promise<void> {
     const { name } = append;
-    // The first append to a stream is the one that would create it, so later appends need no check.
+    // Only the transaction's first append to a stream can create the stream, so later appends need no check.
     if (this.#appendedTo.has(nameOf(name))) return;
     this.#appendedTo.add(nameOf(name));
     if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
@@ -281,7 +281,7 @@ class Loader implements Loaded {
     } else await this.#get(op, this.#current);
   }
 
-  /** The compaction floor and the revision are replicated, so every replica refuses the same reads (F1). */
+  /** Reads at a past revision. The checks use only replicated state, so every replica refuses the same reads (F1). */
   async #past(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
     if (revision > this.#current.revision)

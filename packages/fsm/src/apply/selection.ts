@@ -20,7 +20,7 @@ const ASCENDING: Readonly<Record<SortTarget, (a: KeyValue, b: KeyValue) => numbe
 export interface Allowance {
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** The remaining number of keys that may be scanned but not returned. A negative value refuses the transaction. */
+  /** How many more keys may be scanned without being returned. If it falls below 0, the transaction is refused. */
   readonly skips: { left: number };
 }
 
@@ -40,8 +40,8 @@ export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: Sort
 }
 
 /**
- * Executes a get on a range that the transaction has not written to. A result that exceeds the allowance is cut short:
- * `more` is set although the get's own limit was not reached.
+ * Executes a get on a range that the transaction has not written to. A result that exceeds `allowance` is cut short.
+ * The caller can detect this, because `more` is set although the result has fewer entries than the get's limit.
  */
 export async function readSelection(
   get: TxnGet,

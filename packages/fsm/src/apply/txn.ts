@@ -42,7 +42,7 @@ export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandRe
   return { kind: "txn", revision: batch.revision, ...outcome };
 }
 
-/** Executes a transaction that reads ranges. Planning can be as slow as writing, so it runs in steps too. */
+/** Executes a transaction that reads ranges. Evaluating it can take as long as writing, so both phases yield often. */
 export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext, loaded: Loaded): Decision {
   const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
@@ -102,10 +102,10 @@ class TxnPlan {
   readonly #loaded: Loaded | null;
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
-  /** The keys that were put or incremented, or deleted after an append. `#keyOfNewStream` checks them. */
+  /** The keys that were put or incremented, or deleted after an append. None may belong to a newly created stream. */
   readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
-  /** The number of keys found by range deletes and stale gets (see `Loaded.stale`). */
+  /** The number of keys found by range deletes, and by range gets that overlap the transaction's own writes. */
   #keys = 0;
 
   constructor(view: TxnView, state: MachineState, logTimeMs: number, loaded: Loaded | null) {
@@ -195,7 +195,7 @@ class TxnPlan {
     return { kind: "put", previous: null };
   }
 
-  /** Refuses ordinary writes to a stream that this transaction creates. `refuseStreamKey` cannot see it yet (F8). */
+  /** Refuses the transaction if it creates a stream and also writes an ordinary key in that stream's range (F8). */
   #keyOfNewStream(): Refused | null {
     for (const name of this.#appends?.created ?? []) {
       const range = streamRange(name);
@@ -290,7 +290,7 @@ class TxnPlan {
       yield;
     }
     const more = entries.length < matching.length;
-    // Like `#get`, this reports no count if the limit cut off a get in key order, unless `countAll` is set.
+    // `#get` stops at the limit and reports no count. A get in key order does the same here, unless `countAll` is set.
     return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 

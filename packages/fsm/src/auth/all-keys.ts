@@ -15,7 +15,7 @@ export function withOneAllKeys(change: UsersChange): UsersChange {
   return { ...change, permission: { access: change.permission.access, range } };
 }
 
-/** A role stored by 0.2.0 may have a permission in each form. Merges the two and combines their access. */
+/** A role stored by version 0.2.0 may have a permission for each form of the range. Merges the two into one. */
 export function joinAllKeys(permissions: readonly Permission[]): readonly Permission[] {
   const [first, second = first] = permissions.filter(({ range }) => isAllKeys(range));
   if (first === undefined) return permissions;

@@ -18,7 +18,7 @@ export interface LeasesToCheck {
   readonly rights: Rights;
 }
 
-/** `sessionOpen` needs no user because it accesses no data. Only the leader proposes the other commands. */
+/** The commands that need no user. `sessionOpen` accesses no data, and only the leader proposes the others. */
 const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
   "clock",
   "settingsChange",
@@ -83,9 +83,9 @@ export function ownerOf({ user, isForwarded }: CommandReader, { users }: Machine
 }
 
 /**
- * Finishes authorizing an entry. `forbidden` holds the leases that have a key which the user may not write. A
- * keep-alive renews a batch of leases, and a forbidden lease must not fail the rest, so it is replaced by lease 0.
- * Other commands are refused without revealing the key.
+ * Finishes authorizing an entry. `forbidden` holds the leases that have a key which the user may not write. A command
+ * that names such a lease is refused, without revealing the key. The exception is a keep-alive that also names
+ * permitted leases. It still renews them, and each forbidden lease is replaced by lease 0, which never exists.
  */
 export function withoutForbidden(
   command: Command | null,
@@ -99,8 +99,9 @@ export function withoutForbidden(
 }
 
 /**
- * Answers the retry of a command whose user has since lost the permission. If the command was executed, the answer is
- * `notKept`, because a denial would wrongly tell the client that the command had no effect (C1).
+ * Answers the retry of a command whose user has since lost the permission. `kept` is the original result. If the
+ * command was executed, the answer is `notKept`, which confirms the execution without showing the result. A denial
+ * would wrongly tell the client that the command had no effect (C1).
  */
 export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
   if (kept.kind === "refused") return denial;

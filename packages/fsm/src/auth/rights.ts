@@ -4,7 +4,7 @@ import type { Refused } from "../command/result.js";
 import { streamRange } from "../stream/chunk.js";
 import { KeySet } from "./key-set.js";
 
-/** Sessions store refusals, so the key in a refusal is truncated to this length. */
+/** The key in a refusal is truncated to this length, because sessions keep refusals in memory for retries. */
 const SHOWN_BYTES = 128;
 
 export const NO_LOGIN = refused("UNAUTHENTICATED");

@@ -7,7 +7,7 @@ import { nameOf } from "../bytes/bytes.js";
 export interface Secret {
   /** The password hash with its salt and parameters. Empty for a user without a password. */
   readonly hash: Uint8Array;
-  /** The key that signs this user's tickets. */
+  /** The key that signs this user's login tokens (tickets). */
   readonly key: Uint8Array;
 }
 

@@ -40,7 +40,7 @@ export type Command =
   | { readonly kind: "hashCheck" }
   /** Like `hashCheck`, for the portion of the keys that begins at `start`. */
   | { readonly kind: "hashPart"; readonly start: Uint8Array }
-  /** `nowMs` is the cluster's wall-clock time (F11), not log time. */
+  /** `nowMs` is the wall-clock time that the voters agree on (F11). */
   | {
       readonly kind: "streamChange";
       readonly name: Uint8Array;
@@ -52,9 +52,9 @@ export type Command =
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
   /** Raises the store's revision to at least `revision`. With `compact`, also compacts up to `revision`. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
-  /** `originMs` is wall-clock time minus log time, or 0 if the voters' wall clocks disagree (F11). */
+  /** Records the wall-clock time as `originMs`, its offset from log time. 0 means that the voters disagree (F11). */
   | { readonly kind: "calendar"; readonly originMs: number }
-  /** Resumes the expiry and trimming that a restore suspended. */
+  /** Resumes expiry and stream trimming, which restoring a backup can suspend. */
   | { readonly kind: "expiryResume" }
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
@@ -72,11 +72,11 @@ export interface ChosenLease {
   readonly id: bigint;
 }
 
-/** Proposed by the leader to enforce retention, delete trimmed chunks, and delete a long-empty stream. */
+/** Proposed by the leader to trim a stream, free trimmed records, or delete a stream that has long been empty. */
 export interface StreamUpkeep {
   readonly kind: "streamUpkeep";
   readonly name: Uint8Array;
-  /** The stream's `version` when `seq` was computed. Nothing is trimmed if the version has changed since. */
+  /** The stream's settings `version` when the trim point `seq` was computed. If it has changed, `seq` is ignored. */
   readonly version: number;
   readonly seq: number;
   /** The cluster's wall-clock time (F11), or 0 if no majority agrees on it. With 0, nothing is removed by age. */

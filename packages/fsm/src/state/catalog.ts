@@ -22,7 +22,7 @@ export interface Catalog {
 }
 
 export const CATALOG_STATE = "catalog";
-/** The revision that writing the first catalog uses on every node. The first put gets revision 2, as in etcd. */
+/** The revision at which every node writes its first catalog. The first put then gets revision 2, as in etcd. */
 export const CATALOG_REVISION = 1;
 
 export const FIRST_CATALOG: Catalog = {

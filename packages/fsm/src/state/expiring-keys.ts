@@ -8,8 +8,9 @@ export interface DueKey {
 }
 
 /**
- * Finds the keys that have their own expiry time by reading the store's lease index. The fields of this class are local
- * to the replica, and no entry's result depends on them (F1).
+ * Finds the keys that have their own expiry time. The time is encoded in the key's lease number, so the store's lease
+ * index lists these keys by time. The fields of this class are local to the replica, and no entry's result depends on
+ * them (F1).
  */
 export class ExpiringKeys {
   readonly #store: Store;

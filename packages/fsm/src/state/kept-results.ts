@@ -7,7 +7,7 @@ import { readResult, resultBytes, writeResult } from "../command/result-codec.js
 type Kept = number | CommandResult;
 
 const SLOTS_MIN = 8;
-/** A ring this small is never shrunk, so a session that becomes busy again need not regrow it. */
+/** A ring of at most this many slots is never shrunk, so a session that becomes busy again need not regrow it. */
 const SLOTS_KEPT = 64;
 
 /**
@@ -73,7 +73,7 @@ export class KeptResults {
     if (number > this.#below) this.#below = number;
     if (this.#end < this.#below) this.#end = this.#below;
     const { span } = this;
-    // The ring shrinks with the span, so that limiting spans also limits memory.
+    // The limits on sessions count only slots in use, so a mostly empty ring must shrink to keep memory bounded.
     if (this.#slots.length > SLOTS_KEPT && 4 * span < this.#slots.length) this.#resize(span);
   }
 

@@ -11,8 +11,9 @@ interface Handle {
 }
 
 /**
- * Maps handles (see `HANDLES_FROM`) to 64-bit lease ids. A handle outlives its lease, because old versions of keys
- * still refer to the handle.
+ * A client may choose a 64-bit lease id that is negative or too large to store with a key. Keys then store a substitute
+ * number, called a handle. This class maps handles back to ids. A handle outlives its lease, because old versions of
+ * keys still refer to the handle.
  */
 export class LeaseIds {
   /** Ordered by last change. A restart preserves the order. */
@@ -53,7 +54,7 @@ export class LeaseIds {
     }
   }
 
-  /** Encodes a snapshot of the handles. Handles are immutable, so `changing` need not be called. */
+  /** Encodes a snapshot of the handles. A `Handle` is never modified, so the snapshot needs no copy-on-write. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byLease.values(), sliceBytes);
   }

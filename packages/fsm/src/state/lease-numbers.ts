@@ -1,10 +1,11 @@
-// The ranges of a key's lease number. They must match `lease-numbers.ts` in the protocol package.
+// Every key stores a lease number, whose meaning depends on the range that it falls in. These ranges must match
+// `lease-numbers.ts` in the protocol package.
 
-/** A lease's number is the index of its grant entry, plus this offset if a client has chosen that index as an id. */
+/** A lease's number is normally the log index of its grant. If that number is taken, this offset is added. */
 export const SPARE_LEASES_FROM = 2 ** 50;
-/** A key with its own expiry has this offset plus its expiry time as its lease number, which sorts by time (F9). */
+/** A key with its own expiry time stores this offset plus that time, so such keys sort by expiry (F9). */
 export const DUE_MARKS_FROM = 2 ** 51;
-/** Numbers from here on are handles for client-chosen ids that are negative or too large to use directly. */
+/** Numbers from here on stand in for client-chosen ids that are negative or too large to use directly. */
 export const HANDLES_FROM = 2 ** 52;
 
 export function isDueMark(lease: number): boolean {

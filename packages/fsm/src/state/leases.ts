@@ -75,7 +75,7 @@ export class Leases {
     this.#byId.delete(id);
   }
 
-  /** Whether an entry at `logTimeMs` expires the lease. `renewedMs` is as in `DecisionContext`. */
+  /** Whether the lease is overdue at `logTimeMs`. A non-null `renewedMs` treats the lease as renewed at that time. */
   isDue(id: number, logTimeMs: number, renewedMs: number | null): boolean {
     const lease = this.#byId.get(id);
     if (lease === undefined) return false;

@@ -39,7 +39,7 @@ export class MachineState {
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
   settings: Settings = DEFAULT_SETTINGS;
-  /** The largest entry timestamp applied so far (F5). */
+  /** The log time, which is the largest entry timestamp applied so far (F5). */
   logTimeMs = 0;
   readonly #groupId: number;
   #catalog: Catalog;
@@ -121,7 +121,7 @@ export class MachineState {
     this.leaseIds.ended(lease, revision, this.settings.leasesMax);
   }
 
-  /** Makes up for the time without a leader, when nothing could be renewed (F5) and log time stood still (F11). */
+  /** Makes up for the time without a leader: renews leases and sessions (F5), and notes a gap in log time (F11). */
   beginTerm(revision: number): void {
     if (this.#hasCalendar) this.calendar.lapse(this.logTimeMs, revision);
     this.leases.renewAll(this.logTimeMs);

@@ -85,7 +85,7 @@ export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): 
   }
 }
 
-/** Throws `NewerFormatError` if `logFormat` is too new. That check comes before any unknown setting is reached. */
+/** Throws `NewerFormatError` if `logFormat` is too new. It is encoded before any setting that a newer format adds. */
 export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMAT): Partial<Settings> {
   const settings: { -readonly [Name in keyof Settings]?: Settings[Name] } = {};
   for (let left = reader.varint(); left > 0; left--) {

@@ -3,7 +3,7 @@ import { written } from "../bytes/byte-writer.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { NewerFormatError, SmallStateFormatError } from "../errors.js";
 
-/** The format of the named pieces in which `MachineState` is stored (F3). See docs/internals/command-format.md. */
+/** The format version of the named pieces that store `MachineState` (F3). See docs/internals/command-format.md. */
 export const SMALL_STATE_FORMAT = 2;
 
 export function pieceHead(): Uint8Array {

@@ -12,7 +12,7 @@ import type { Stream } from "./stream.js";
 import { NO_FENCE } from "../command/stream-codec.js";
 import type { Streams } from "./streams.js";
 
-/** A reusable buffer for the key and chunk of a standalone append. The store copies both immediately. */
+/** A reusable buffer for the key and value that an append writes. The store copies both immediately. */
 let scratch = new Uint8Array(64 * 1024);
 
 /** Executes a standalone append to an existing stream, the most common entry after a put. */
@@ -68,7 +68,7 @@ export class StagedAppends {
     return [...this.#staged.values()].filter(({ stream }) => stream === null).map(({ name }) => name);
   }
 
-  /** Returns the put that stores the chunk and the result for the client. `occupied` comes from `isOccupied`. */
+  /** Returns the put that stores the records, and the client's result. See `isOccupied` for `occupied`. */
   stage(
     append: TxnAppend,
     occupied: boolean,

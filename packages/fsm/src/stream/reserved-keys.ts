@@ -8,7 +8,7 @@ import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { APPENDS_PER_LOOK } from "./stream.js";
 import type { Stream } from "./stream.js";
 
-/** A fast pre-check on the raw bytes. It rules out nearly every put without allocating a view of the key. */
+/** Returns false if the key is certainly not reserved. This rules out nearly every put without allocating. */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
   if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
   if (state.streams.size === 0 && state.streams.vacated.isEmpty) return false;
@@ -23,8 +23,9 @@ export function refuseStreamKey(key: Uint8Array, state: MachineState): Refused |
 }
 
 /**
- * Refuses to create a key that looks like a chunk key. Existing keys stay writable. The check applies only once the
- * cluster has created a stream, so that programs which predate streams can still write such keys.
+ * A stream stores its records under keys of the form name, zero byte, 16 digits. This refuses to create an ordinary key
+ * of that form, but existing keys stay writable. The check applies only once the cluster has created a stream, so that
+ * programs which predate streams can still write such keys.
  */
 export function refuseChunkLikeKey(
   key: Uint8Array,
@@ -59,7 +60,7 @@ export async function isOccupied(name: Uint8Array, store: Store, state: MachineS
   return found.entries.length > 0;
 }
 
-/** Refreshes `Stream.isBlankAhead`. Once true, the flag stays true, since only appends write to a stream's range. */
+/** Checks whether the store is empty beyond the stream's tail. If so, appends can skip a lookup from then on. */
 export async function lookAhead(stream: Stream, store: Store): Promise<void> {
   const { name, next } = stream;
   stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });

@@ -1,4 +1,5 @@
-// Finds a chunk without scanning. A sequence number takes one reverse lookup, and a time or offset a binary search.
+// A chunk holds the records of one append, and is keyed by its first sequence number. Finding a chunk by sequence
+// number takes one reverse lookup. Finding it by time or byte offset takes a binary search.
 import { invariant } from "@raftkv/store";
 import type { HeldRevision } from "@raftkv/store";
 import { chunkKey, headOf } from "./chunk.js";
@@ -6,7 +7,7 @@ import type { ChunkHead, ChunkPosition } from "./chunk.js";
 
 export type ChunkSource = Pick<HeldRevision, "get" | "range">;
 
-/** A stream's first and next chunk at the revision that is being read. */
+/** A stream's first chunk, and the position of its next chunk, at the revision that is being read. */
 export interface ChunkSpan {
   readonly name: Uint8Array;
   readonly head: ChunkPosition;

@@ -1,4 +1,6 @@
-// Stream changes other than appends. Each is planned while no other entry is applied, then takes effect atomically.
+// Stream changes other than appends. Each is planned while no other entry is applied, then takes effect atomically. A
+// stream's records are stored in chunks, one key per append. One entry deletes only a limited number of chunks, and the
+// leader proposes `streamUpkeep` entries to delete the rest.
 import type { StreamChange } from "@raftkv/protocol/model";
 import type { Store } from "@raftkv/store";
 import { chunkKey, seqOf, streamRange } from "./chunk.js";
@@ -14,7 +16,7 @@ import type { ChunkSource } from "./seek.js";
 import type { Stream } from "./stream.js";
 import type { Streams } from "./streams.js";
 
-/** The most chunks that deleting a stream removes at once. The name stays reserved until upkeep removes the rest. */
+/** The most chunks that deleting a stream removes at once. The name stays reserved until all chunks are gone. */
 const DELETE_CHUNKS_MAX = 10_000;
 /** The most chunks that a trim or upkeep removes at once. The limit is low because later entries have to wait. */
 const TRIM_CHUNKS_MAX = 1_000;

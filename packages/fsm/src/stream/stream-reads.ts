@@ -59,7 +59,7 @@ export class StreamReads {
     return this.#streams.find(name)?.info ?? null;
   }
 
-  /** Finds a chunk by sequence number or by time, at the revision that is current when called. */
+  /** Finds a chunk (the records of one append) by sequence number or by time, at the current revision. */
   async seek(name: Uint8Array, { by, at }: StreamSeek): Promise<SoughtChunk> {
     const { revision } = this.#store;
     const stream = this.#streams.find(name);

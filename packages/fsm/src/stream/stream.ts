@@ -9,10 +9,13 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
-/** `lookAhead` runs at most once per this many appends. It takes several hundred appends to recoup its cost. */
+/** The number of appends between checks of `Stream.isBlankAhead`. A check pays off only after hundreds of appends. */
 export const APPENDS_PER_LOOK = 1_024;
 
-/** A stream's metadata, which changes atomically with the chunks (F7). Call `Streams.changing` before any change. */
+/**
+ * A stream's metadata. The records themselves are stored in chunks, one key per append, and the metadata changes
+ * atomically with the chunks (F7). Call `Streams.changing` before any change.
+ */
 export class Stream {
   /** The stream's id, taken from `Streams.nextVersion`. */
   readonly serial: number;
@@ -27,7 +30,7 @@ export class Stream {
   head: ChunkPosition;
   /** The sequence number of the next record. */
   next = 0;
-  /** `tail` is stored as plain fields, because an object per append would often live long enough to burden the GC. */
+  /** The other fields of `tail`. Storing `tail` as an object would allocate on every append and burden the GC. */
   #offset = 0;
   #ordinal = 0;
   #timestampMs = 0;

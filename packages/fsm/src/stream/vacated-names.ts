@@ -1,6 +1,6 @@
 import { nameOf } from "../bytes/bytes.js";
 
-/** Streams with fewer chunks are not remembered, since scanning their tombstones takes only a few milliseconds. */
+/** A stream with fewer stored keys is not remembered, since scanning its tombstones takes only milliseconds. */
 const LONG_CHUNKS = 1_000;
 const NAMES_MAX = 4_096;
 

@@ -4,12 +4,16 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command } from "../command/command.js";
 import { HistoryAges } from "./history-ages.js";
 
-/** Two wall clocks agree if they are this close. Each gap is reduced by this much, so skew expires nothing early. */
+/**
+ * Two wall clocks agree if they differ by at most this much. The same amount is subtracted from each measured gap (see
+ * `Calendar`), so that clock skew cannot expire anything early.
+ */
 export const CLOCK_TOLERANCE_MS = 1_000;
 
 /**
- * - `current`: this term's leader has logged the wall-clock time agreed by the voters.
- * - `lapsed`: there may be a gap, that is, real time that log time does not include.
+ * Whether the calendar has accounted for all gaps. A gap is real time that passed while log time stood still.
+ * - `current`: this term's leader has logged the wall-clock time agreed by the voters, so every gap is counted.
+ * - `lapsed`: there may be a gap that has not been measured yet.
  * - `forfeited`: a key was given a TTL while lapsed. The gap is ignored, since counting it would expire that key early.
  */
 const STATES = ["current", "lapsed", "forfeited"] as const;
@@ -57,7 +61,8 @@ export class Calendar {
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    // A clock that was set back is seldom corrected exactly, so a jump of at least half the distance counts as the fix.
+    // A forward jump may just undo an earlier setback, and that part of the jump is not a gap. Corrections are seldom
+    // exact, so any jump of at least half of `#setBackMs` is treated as one.
     else if (gapMs >= this.#setBackMs / 2) {
       const returnedMs = Math.min(gapMs, this.#setBackMs);
       gapMs -= returnedMs;
@@ -68,7 +73,7 @@ export class Calendar {
     this.#state = "current";
   }
 
-  /** Called when log format 7 takes effect. The samples in `history` differed between replicas until now. */
+  /** Called when log format 7 starts to replicate the calendar. Until then, `history` differed between replicas. */
   becomeReplicated(): void {
     this.history.clear();
     this.#state = "lapsed";

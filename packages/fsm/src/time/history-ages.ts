@@ -3,11 +3,11 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 
 /** The last revision in each interval of this length is sampled. */
 const SLOT_MS = 100;
-/** The distance between samples may grow to this fraction of their age. A year then takes a few hundred samples. */
+/** Old samples are thinned out until they are this fraction of their age apart. A year takes a few hundred samples. */
 const SPACING = 1 / 10;
 
 interface Sample {
-  /** In elapsed time. */
+  /** The sample's time, on the scale of `MachineState.elapsedMs`. */
   readonly atMs: number;
   readonly revision: number;
 }
@@ -25,7 +25,8 @@ export class HistoryAges {
     const samples = this.#samples;
     if (samples.at(-1)?.revision === revision) return;
     samples.push({ atMs, revision });
-    // Each new sample evicts at most one sample whose neighbors are close enough together. The oldest always stays.
+    // Each new sample evicts at most one old sample, whose neighbors must be within `SPACING` of their age from each
+    // other. The oldest sample is never evicted.
     const spare = samples.findLastIndex((_, at) => {
       const [before, after] = [samples[at - 1], samples[at + 1]];
       if (before === undefined || after === undefined) return false;

@@ -16,7 +16,7 @@ export function handleAppendRequest(state: RaftState, message: AppendRequest): v
       acknowledge(state, message, state.commitIndex);
       return;
     }
-    // The previous entry is committed, so it matches the leader's log and needs no consistency check.
+    // The entry at `prevLogIndex` is committed, so it matches the leader's log and needs no consistency check.
   } else if (log.termAt(message.prevLogIndex) !== message.prevLogTerm) {
     refuse(state, message);
     return;

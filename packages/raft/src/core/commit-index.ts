@@ -12,7 +12,8 @@ export class EntriesLostError extends Error {
 }
 
 /**
- * Adopts the leader's commit index, which is capped at the last index that this follower acknowledged (R10).
+ * Adopts the commit index sent by the leader. The leader caps it at the last index that this follower acknowledged, so
+ * the follower's log must reach that far (R10).
  * @throws {EntriesLostError} if the log ends before `index`.
  */
 export function commitAcknowledged(state: RaftState, index: LogIndex): void {

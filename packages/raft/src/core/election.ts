@@ -14,7 +14,7 @@ import type { LogIndex, ServerId, Term } from "./types.js";
 
 /** Starts a pre-vote round when the election timer fires (thesis §9.6). */
 export function campaign(state: RaftState): void {
-  // Campaigning would break the lease promise just as voting for another server would (R19).
+  // While this server has promised to honor its leader's lease, it may neither vote nor campaign (R19).
   if (isPromised(state)) return;
   restartElectionTimer(state);
   if (!mayCampaign(state)) {
@@ -48,8 +48,8 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * A voter that is being removed still campaigns until the removal is committed, because no other server may have a log
- * that can win (§4.2.2). Its vote for itself does not count in such an election.
+ * Only voters campaign. A voter that is being removed still does so until the removal is committed, because no other
+ * server may have a log that can win (§4.2.2). Its vote for itself does not count in such an election.
  */
 function mayCampaign(state: RaftState): boolean {
   const { commitIndex, log, options } = state;
@@ -118,7 +118,7 @@ export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse
 /** Handles RequestVote (§3.4, §3.6.1). The message's term is already the current term. */
 export function handleVoteRequest(state: RaftState, message: VoteRequest): void {
   const free = state.votedFor === message.from || (state.votedFor === null && state.leader === null);
-  // A lease promise to the old leader still holds after the server has moved to a new term (R8, R19).
+  // A promise to honor the old leader's lease still holds after this server has moved to a new term (R8, R19).
   const bound = isPromised(state) && state.promisedTo !== message.from && !message.transfer;
   // The configuration is not consulted, so a learner votes too when asked (R5).
   const mayVote = free && (!bound || state.votedFor === message.from);
@@ -149,8 +149,9 @@ export function handleVoteResponse(state: RaftState, message: VoteResponse): voi
 }
 
 /**
- * Whether this server still follows a leader other than `candidate` (R4, R8, R19). It does while bound by a lease
- * promise, or if that leader was heard from within the minimum election timeout and has not disconnected since.
+ * Whether this server still follows a leader other than `candidate` (R4, R8, R19). That is the case while it has
+ * promised to honor that leader's lease, or if it heard from that leader within the minimum election timeout and the
+ * connection has not dropped since.
  */
 export function hearsAnotherLeader(state: RaftState, candidate: ServerId): boolean {
   if (state.role === "leader") return true;

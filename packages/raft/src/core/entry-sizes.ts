@@ -1,13 +1,13 @@
 import { SizeSums } from "./size-sums.js";
 
 const CHUNK_ENTRIES = 4096;
-/** How many chunks of committed entries keep exact sizes. A lagging follower is usually within this range. */
+/** Sizes stay exact for this many chunks behind the commit index. A lagging follower is usually within that range. */
 const EXACT_CHUNKS = 16;
 
 /**
- * The size of each log entry. A witness may keep its log for days while a member is down (R24), and one number per
- * entry would then take gigabytes. Old committed entries therefore have only approximate sizes (`SizeSums`), which are
- * good enough for sizing messages.
+ * The size of each log entry. A witness (a member that stores only the log) cannot compact while another member is down
+ * (R24). After a few days, one number per entry would take gigabytes. Old committed entries therefore have only
+ * approximate sizes (`SizeSums`), which are good enough for sizing messages.
  */
 export class EntrySizes {
   /** Each chunk holds the exact sizes of CHUNK_ENTRIES entries. #chunks[0] is chunk number #firstChunk. */

@@ -8,7 +8,7 @@ export interface Proposal {
   readonly bytes: number;
 }
 
-/** An input to the core. The current time is a separate argument of `Raft.step`. */
+/** An input to the Raft core from its caller, the *shell*, which does all I/O. The time is passed separately. */
 export type RaftEvent<P extends Proposal = Proposal> =
   /** One tick of the shell's clock has passed. Timeouts are counted in ticks. */
   | { readonly kind: "tick" }

@@ -23,8 +23,8 @@ export function handleConnectionLost(state: RaftState, peer: ServerId): void {
   if (leaseSettings(state) !== null || isPromised(state)) return;
   state.leaderConnectionLost = true;
   if (!isVoter(state.log.configuration, id) || lacksData(state)) return;
-  // All followers see the disconnect at once and would split the vote if they campaigned together. They take turns
-  // instead, higher priorities first, each at a random point within its turn.
+  // All followers see the disconnect at once and would split the vote if they campaigned together. Each instead gets
+  // its own time slot, higher priorities first, and campaigns at a random point within that slot.
   const candidates = successors(state, peer);
   const turn = (PRIORITY_MAX - priority) * candidates.length + candidates.indexOf(id);
   const delay = 1 + turn * fastFailoverTicks + state.random.below(fastFailoverTicks);

@@ -10,7 +10,7 @@ import { logIndex } from "./types.js";
 import type { ServerId } from "./types.js";
 import { leastDataDurable } from "./witness.js";
 
-/** Every heartbeat carries the latest read round, so a lost heartbeat only delays the round (R18). */
+/** Heartbeats also confirm leadership for pending reads (R18). If one is lost, the next one confirms them. */
 export function broadcastHeartbeats(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
   if (state.leaderReads.round !== null) state.leaderReads.round.askedAll = true;

@@ -24,7 +24,7 @@ export function handleTransferLeadership(state: RaftState, to: ServerId | null):
   startTransfer(state, target, { commanded: true });
 }
 
-/** A transfer ends the lease for the rest of the term, because voters then ignore their promises (R19). */
+/** Ends the leader's lease for the rest of the term, because voters elect a transfer's target despite a lease (R19). */
 export function startTransfer(
   state: RaftState,
   to: ServerId,
@@ -77,9 +77,9 @@ export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
 }
 
 /**
- * Picks the most up-to-date voter that has data and was heard from recently. Voters that failed to take over before are
- * tried last. Ties go to the next id in ring order, so that two servers with full disks do not pass leadership back and
- * forth forever (W12).
+ * Picks the most up-to-date voter that is not a witness and was heard from recently. Voters that failed to take over
+ * before are tried last. A tie goes to the next id after this server's own, wrapping around. A leader with a full disk
+ * hands over leadership (W12), and a fixed order could make two such servers pass it back and forth forever.
  */
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
@@ -105,7 +105,7 @@ function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 
-/** Outgoing voters of a joint configuration may lead too, since no other data member may be up to date (R24). */
+/** In a joint configuration, voters that are leaving may lead too, since only they may have all the data (R24). */
 function mayLead(state: RaftState, id: ServerId): boolean {
   return id !== state.options.id && isVoter(state.log.configuration, id) && !isWitness(state, id);
 }

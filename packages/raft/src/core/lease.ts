@@ -10,7 +10,10 @@ export function leaseSettings(state: RaftState): LeaseSettings | null {
   return state.log.configuration.lease ?? null;
 }
 
-/** Records the time. A restart forgets any lease promise, so the first call assumes that one was just made (R8). */
+/**
+ * Records the time. With leases on, a follower that hears from its leader promises not to elect another one for a
+ * while. A restart forgets that promise, so the first call assumes that one was just made (R8).
+ */
 export function clockSeen(state: RaftState, nowMicros: number | null): void {
   if (nowMicros === null) {
     invariant(state.nowMicros === null, "the clock is given with every step or with none (R19)");
@@ -74,9 +77,10 @@ export function validLease(state: RaftState): number | null {
 }
 
 /**
- * Whether a read granted under a lease may still be answered at `nowMicros` (R19). The current lease must be valid too,
- * because the configuration may have changed since the grant. A restarted voter honors only the new lease settings,
- * which may be shorter (R8), and a new majority may have made no promise at all.
+ * Whether a read granted under a lease may still be answered at `nowMicros` (R19). Both the lease at the time of the
+ * grant and the current lease must be valid, because the configuration may have changed in between. After such a
+ * change, a restarted voter honors only the new lease duration, which may be shorter (R8). A majority of the new voters
+ * may also have made no promise at all.
  */
 export function leaseHolds(state: RaftState, grant: ReadGrant, nowMicros: number): boolean {
   if (grant.leaseEndMicros === null) return true;

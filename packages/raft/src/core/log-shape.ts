@@ -19,8 +19,8 @@ interface RunStart {
 }
 
 /**
- * The log's metadata: terms, entry sizes and configurations. It stays small however long the log is, because the shell
- * keeps the entry bodies. All entries up to `base.index` are compacted.
+ * The log's metadata: terms, entry sizes and configurations. It stays small however long the log is, because the entry
+ * bodies are stored outside the Raft core. All entries up to `base.index` are compacted.
  */
 export class LogShape {
   #base: LogBase;
@@ -111,13 +111,13 @@ export class LogShape {
     return this.#runs[this.#runAt(index)]?.term ?? null;
   }
 
-  /** The size of an old committed entry is approximate. This also applies to the other methods that use sizes. */
+  /** Returns an entry's size. Here and in the other methods, the sizes of old committed entries are approximate. */
   sizeAt(index: LogIndex): number {
     invariant(index > this.#base.index && index <= this.#lastIndex, "the index is in the log");
     return this.#sizes.at(index);
   }
 
-  /** Lets the sizes of committed entries become approximate. Only `uncommittedBytes` needs exact sizes (R14). */
+  /** Lets the sizes up to the committed `index` become approximate. Only uncommitted entries need exact sizes (R14). */
   settle(index: LogIndex): void {
     this.#sizes.settle(index);
   }

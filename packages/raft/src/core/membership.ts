@@ -91,9 +91,11 @@ function cannotChange(state: RaftState): MembershipRefusal | null {
 
 /**
  * Refuses to promote a lagging learner, which would enlarge the quorum without helping to reach it (§4.2.1, R22). A
- * learner that is being probed or needs a snapshot counts as lagging, however short the log is. In a group with
- * witnesses, the learner must also have the current configuration entry. The witnesses may have compacted the entries
- * before that one, so they could not bring the learner up to date if the other data members failed (R24).
+ * learner that is being probed or needs a snapshot counts as lagging, however short the log is.
+ *
+ * In a group with witnesses, the learner must also have the current configuration entry (R24). Witnesses store only the
+ * log, and may have compacted the entries before that one. If the members with data failed, nobody could then send the
+ * learner those entries.
  */
 function lagging(state: RaftState, change: MembershipChange): MembershipRefusal | null {
   const { log, options, progress } = state;

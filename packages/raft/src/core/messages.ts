@@ -29,7 +29,7 @@ export interface VoteResponse extends Envelope<"voteResponse"> {
   readonly granted: boolean;
 }
 
-/** AppendEntries (thesis §3.5). The core specifies the range, and the shell adds the entry bodies. */
+/** AppendEntries (thesis §3.5). The Raft core specifies only the range, and its caller adds the entry bodies. */
 export interface AppendRequest extends Envelope<"appendRequest"> {
   readonly prevLogIndex: LogIndex;
   readonly prevLogTerm: Term;
@@ -56,14 +56,14 @@ export interface HeartbeatRequest extends Envelope<"heartbeatRequest"> {
   readonly readRound: number;
   /** The leader's clock at send time, from which its lease runs, or 0 to request no lease promise (R19). */
   readonly sentMicros: number;
-  /** All data members have the log on disk up to this index, so a witness may compact that far (R24). */
+  /** All members except witnesses have the log on disk up to this index, so a witness may compact that far (R24). */
   readonly dataDurableIndex: LogIndex;
 }
 
 export interface HeartbeatResponse extends Envelope<"heartbeatResponse"> {
   /** Echoed from the request. It confirms this round and all earlier ones (R18). */
   readonly readRound: number;
-  /** Echoed from the request to promise not to elect another leader for an election timeout, otherwise 0 (R19). */
+  /** Echoing the request's value promises not to elect another leader for an election timeout. Otherwise 0 (R19). */
   readonly sentMicros: number;
 }
 
@@ -75,7 +75,7 @@ export interface CommitNotice extends Envelope<"commitNotice"> {
 
 /** A follower's request for a read index (thesis §6.4). */
 export interface ReadIndexRequest extends Envelope<"readIndexRequest"> {
-  /** Increases for the lifetime of the process. Together with `bootEpoch` it is unique (R18). */
+  /** Numbers the follower's requests since it started. With `bootEpoch`, it is unique across restarts (R18). */
   readonly readRound: number;
   readonly bootEpoch: number;
 }
@@ -92,11 +92,11 @@ export interface TimeoutNow extends Envelope<"timeoutNow"> {
 }
 
 /**
- * Announces a snapshot to a follower that needs compacted entries (§5.3, R23). The shells transfer the data separately.
- * The follower replies with an `AppendResponse` once it has installed the snapshot.
+ * Announces a snapshot to a follower that needs compacted entries (§5.3, R23). The data is transferred separately,
+ * outside the Raft core. The follower replies with an `AppendResponse` once it has installed the snapshot.
  */
 export interface InstallSnapshot extends Envelope<"installSnapshot"> {
-  /** The snapshot covers at least this base. */
+  /** The last compacted entry. The snapshot includes at least the entries up to this one. */
   readonly base: LogBase;
   /** False if the receiver is a witness, which needs only the base (R24). */
   readonly withData: boolean;

@@ -21,13 +21,13 @@ export interface RaftOptions {
   /** The maximum size of the leader's uncommitted entries (R14). */
   readonly uncommittedBytesMax: number;
   /**
-   * The election priority, from 0 to 10. Each step below 10 delays a campaign by one election timeout, or by
-   * `fastFailoverTicks` per candidate after a dropped connection.
+   * The election priority, from 0 to 10. Each step below 10 delays a campaign by one election timeout. After the
+   * leader's connection drops, each step delays it by only `fastFailoverTicks` times the number of candidates.
    */
   readonly priority: number;
   /**
-   * After the leader's connection drops, the voters campaign in turn, and each turn lasts this many ticks. A failed
-   * campaign is retried almost as quickly. With 0, every campaign waits for an election timeout (R4).
+   * After the leader's connection drops, the voters campaign one after another, this many ticks apart. A failed
+   * campaign is also retried within a few such intervals. With 0, every campaign waits for an election timeout (R4).
    */
   readonly fastFailoverTicks: number;
   /** A learner that is more than this many entries behind is not promoted (R22). */
@@ -48,7 +48,7 @@ export const DEFAULT_RAFT_LIMITS = {
 
 /** The metadata of the recovered entries after the base. */
 export interface RestartEntries extends Omit<EntryShapes, "sizes"> {
-  /** `Raft` takes ownership of an `EntrySizes`, so it must not be shared. An array needs more memory at startup. */
+  /** `Raft` takes ownership of an `EntrySizes`, so it must not be shared. A plain array works too, but is larger. */
   readonly sizes: EntrySizes | ArrayLike<number>;
 }
 

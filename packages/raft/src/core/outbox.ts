@@ -16,7 +16,7 @@ import type { HardState, LogBase, LogIndex, ServerId, Term } from "./types.js";
 /** A shared empty list, since most lists in most Readys are empty. */
 const NOTHING: readonly never[] = [];
 
-/** A write that was handed to the shell but is not yet reported durable. */
+/** A write that was handed out for persisting but is not yet reported durable. */
 interface PendingWrite {
   readonly writeSeq: number;
   readonly hardState: HardState | null;
@@ -25,8 +25,8 @@ interface PendingWrite {
 }
 
 /**
- * Collects the core's effects until the shell takes them. It holds back messages that must wait for the disk (R1), and
- * tracks what each pending write will make durable.
+ * Collects the Raft core's output until its caller, the shell, takes it. Holds back messages that must wait for the
+ * disk (R1), and tracks what each pending write will make durable.
  */
 export class Outbox<P extends Proposal> {
   appended: AppendedProposals<P>[] = [];

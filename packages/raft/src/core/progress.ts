@@ -107,7 +107,7 @@ export class Progress {
     return true;
   }
 
-  /** Handles a rejected append, or returns false if it is stale (R11). The logs may match up to `retryFrom`. */
+  /** Handles a rejected append, or returns false if it is stale (R11). `retryFrom` is the last index that may match. */
   refused(prevLogIndex: LogIndex, retryFrom: LogIndex): boolean {
     // A snapshot is already on its way to repair the log.
     if (this.state === "snapshot") return false;

@@ -5,12 +5,12 @@ import { lacksData } from "./state.js";
 import type { RaftState } from "./state.js";
 
 /**
- * Schedules another campaign well before the election timeout, while a lost leader has no successor. The last campaign
- * may have failed because voters still counted the old leader as alive, had longer logs, or split the vote. Retrying is
+ * After the leader is lost, schedules another campaign well before the election timeout. The last campaign may have
+ * failed because voters still counted the old leader as alive, had longer logs, or split the vote. Retrying is
  * harmless, since a pre-vote cannot disturb a working leader (R4).
  *
  * Quick campaigns are off when leases are on, because a lease relies on every follower waiting for its full timeout
- * (R19). A witness does not use them either, since it would only pass leadership on (R24).
+ * (R19). A witness does not use them either, since it has no data and would only pass leadership on (R24).
  */
 export function campaignSoon(state: RaftState): void {
   const { configuration } = state.log;

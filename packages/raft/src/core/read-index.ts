@@ -24,11 +24,11 @@ export function handleReadByMajority(state: RaftState, readId: number): void {
 export function handleReadIndexRequest(state: RaftState, message: ReadIndexRequest): void {
   if (state.role !== "leader") return;
   const { from, readRound, bootEpoch } = message;
-  // A response also covers the follower's earlier rounds, so only its latest request is kept.
+  // The follower numbers its requests. A response also covers all earlier ones, so only the latest is kept.
   state.leaderReads.waitingRemote.set(from, { from, readRound, bootEpoch });
 }
 
-/** A response covers its round and all earlier ones, but none from before this server restarted (R18). */
+/** A response answers its own request and all earlier ones, unless this server has restarted since (R18). */
 export function handleReadIndexResponse(state: RaftState, message: ReadIndexResponse): void {
   if (message.bootEpoch !== state.options.bootEpoch) return;
   const { followerReads, outbox } = state;
@@ -45,8 +45,9 @@ export function handleReadIndexResponse(state: RaftState, message: ReadIndexResp
 }
 
 /**
- * Called once per Ready. Confirms the current round if a majority has answered, and starts the next round for all
- * waiting reads. A round's heartbeats are always sent after its reads arrived (R18).
+ * The leader confirms its leadership with rounds of heartbeats, and one round serves many reads. Once per Ready, this
+ * finishes the current round if a majority has answered, and starts the next round for all waiting reads. A round's
+ * heartbeats are always sent after its reads arrived (R18). On a follower, this asks the leader for a read index.
  */
 export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {

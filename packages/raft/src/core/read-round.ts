@@ -3,15 +3,16 @@ import { quorumReached } from "./quorum.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/** A round that is unconfirmed after this many ticks is sent to all members, in case a fast member has failed. */
+/** A round that only some members were asked to confirm is sent to all of them after this many ticks. */
 const BROADCAST_AFTER_TICKS = 2;
 
 /**
- * Sends a read confirmation round to as few members as possible, since only a majority must answer (R18). With three
- * members this halves the cost of a round, and rounds are the main cost of reads under light load.
+ * Sends the round of heartbeats that confirms leadership for pending reads. Only a majority must answer (R18), so the
+ * round goes to as few members as possible. With three members this halves the cost of a round, and rounds are the main
+ * cost of reads under light load.
  *
- * The round goes to the *fast* members: those that answered the last broadcast round first. A round is broadcast if it
- * is still pending at a regular heartbeat, or if a fast member is slow to answer or disconnects.
+ * The round goes to the *fast* members, which were the first to answer the last round that was sent to everyone. The
+ * round is sent to everyone if it is still pending at a regular heartbeat, or if a fast member is slow or disconnects.
  */
 export function askForRound(state: RaftState): void {
   const { fastPeers } = state.leaderReads;

@@ -7,7 +7,7 @@ export interface RemoteRead {
   readonly bootEpoch: number;
 }
 
-/** The leader's pending reads. One confirmation round serves all reads that waited for it (R18). */
+/** The leader's pending reads. One round of heartbeats confirms leadership for all reads that waited for it (R18). */
 export interface LeaderReads {
   /** The latest round number in this term, or 0. */
   lastRound: number;
@@ -17,11 +17,11 @@ export interface LeaderReads {
     readonly readIndex: LogIndex;
     readonly local: readonly number[];
     readonly remote: readonly RemoteRead[];
-    /** Whether the round was sent to all members, and not just to the fast ones. */
+    /** Whether the round was sent to all members, and not just to `fastPeers`. */
     askedAll: boolean;
     ticks: number;
   } | null;
-  /** The members that confirmed the last broadcast round, or null if unknown. */
+  /** The first members to answer the last round that was sent to everyone, or null. Later rounds go only to them. */
   fastPeers: readonly ServerId[] | null;
   /** Local reads that wait for the next round. */
   waiting: number[];
@@ -33,9 +33,9 @@ export interface LeaderReads {
 
 /** A follower's reads that await a read index from the leader. */
 export interface FollowerReads {
-  /** Increases for the lifetime of the process. Together with the boot epoch it is unique (R18). */
+  /** Numbers this follower's requests since it started. With the boot epoch, it is unique across restarts (R18). */
   lastRound: number;
-  /** Reads whose request was sent. A response covers its round and all earlier ones. */
+  /** Reads whose request was sent. `round` is that request's number. A response also answers all earlier requests. */
   asked: { readonly readId: number; readonly round: number }[];
   /** Reads whose request has not been sent yet. */
   waiting: number[];

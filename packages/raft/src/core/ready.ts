@@ -128,8 +128,8 @@ export type SnapshotTask =
   | { readonly kind: "discard" };
 
 /**
- * The work for the shell. The shell must handle `appended` first, because other fields refer to those entries, and
- * `snapshots` before `apply`. The rest may be done in any order.
+ * The work that the Raft core hands to its caller, the shell. The shell must handle `appended` first, because other
+ * fields refer to those entries, and `snapshots` before `apply`. The rest may be done in any order.
  */
 export interface Ready<P extends Proposal = Proposal> {
   /** Set if the role, term or leader changed since the last Ready. */

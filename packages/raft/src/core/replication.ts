@@ -8,7 +8,7 @@ import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
-/** Fills each follower's window. This runs once per Ready, so a burst of proposals shares one append. */
+/** Sends each follower as many entries as flow control allows. Runs once per Ready, so proposals share an append. */
 export function replicateToAll(state: RaftState): void {
   for (const [peer, progress] of state.progress) {
     if (peer === state.options.id) continue;
@@ -45,7 +45,7 @@ function sendAppend(state: RaftState, peer: ServerId, progress: Progress): boole
 
 /** Sends an append without entries to learn whether everything before `nextIndex` arrived (R12). */
 function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): void {
-  // The entries in flight may be lost. They are compacted and cannot be resent, so the follower needs a snapshot.
+  // The entries in flight may have been lost. If they are compacted, they cannot be resent, and only a snapshot helps.
   if (progress.nextIndex <= state.log.base.index) {
     sendSnapshot(state, peer, progress);
     return;
@@ -56,9 +56,9 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
 }
 
 /**
- * Limits retransmissions to one per half heartbeat interval. Read rounds produce thousands of heartbeat responses per
- * second, and a probe for each response would pile up on a follower with a slow disk. With a full interval as the
- * limit, a regular heartbeat response that came slightly early would trigger no retransmission.
+ * Heartbeat responses trigger retransmissions, and reads can cause thousands of responses per second. That many appends
+ * would pile up on a follower with a slow disk, so only one is allowed per half heartbeat interval. A full interval
+ * would be too strict: a regular heartbeat response that came slightly early would trigger nothing.
  */
 function mayRetransmit(state: RaftState, progress: Progress): boolean {
   if (state.ticks - progress.retransmitTick < state.options.heartbeatTicks / 2) return false;

@@ -35,7 +35,7 @@ export class SizeSums {
     this.#bytes += bytes;
   }
 
-  /** Returns the total size of the entries before `index`. Only differences between results are meaningful. */
+  /** Returns the running total of entry sizes up to `index`, exclusive. Subtract two totals to get a range's size. */
   before(index: number): number {
     if (index >= this.#end) return this.#bytes;
     const at = this.#stretchWith(index);

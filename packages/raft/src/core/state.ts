@@ -11,13 +11,13 @@ import type { Role } from "./ready.js";
 import { logIndex } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
-/** The number of quick campaigns after losing a leader. After that, a partitioned server uses normal timeouts. */
+/** After losing its leader, a server retries this many campaigns quickly. It then uses normal timeouts again. */
 const QUICK_CAMPAIGNS = 4;
 
 /** A leadership transfer in progress (§3.10). */
 export interface Transfer {
   readonly to: ServerId;
-  /** Whether the shell requested the transfer and must be told if it fails. False if the core started it (R24). */
+  /** True if the caller requested the transfer and must be told if it fails. False if the core started it (R24). */
   readonly commanded: boolean;
   elapsedTicks: number;
   /** Whether the target has caught up and was sent TimeoutNow. */
@@ -44,7 +44,7 @@ export interface RaftState<P extends Proposal = Proposal> {
   leader: ServerId | null;
   commitIndex: LogIndex;
   appliedIndex: LogIndex;
-  /** The first index that has not yet been handed to the shell for applying. */
+  /** The first index that has not yet been handed out for applying. */
   applyFrom: LogIndex;
 
   /** If set, the store serves and applies nothing until a snapshot replaces it (R26). */
@@ -55,7 +55,7 @@ export interface RaftState<P extends Proposal = Proposal> {
   durableVote: ServerId | null;
 
   ticks: number;
-  /** The shell's monotonic clock at the last step, or null if it provides none, which disables leases (R19). */
+  /** The caller's monotonic clock at the last step, or null if it provides none, which disables leases (R19). */
   nowMicros: number | null;
   electionElapsedTicks: number;
   electionTimeoutTicks: number;
@@ -67,11 +67,11 @@ export interface RaftState<P extends Proposal = Proposal> {
   quickCampaigns: number;
   heartbeatElapsedTicks: number;
 
-  /** Until this time, the server's lease promise forbids it to campaign or to vote for a new leader (R8, R19). */
+  /** With leases on, the server has promised not to campaign or elect another leader until this time (R8, R19). */
   promisedUntilMicros: number;
   /** The leader that holds the promise, or null after a restart. */
   promisedTo: ServerId | null;
-  /** True until the first clock reading, when the server assumes that it made a promise just before it started (R8). */
+  /** True until the first clock reading, which renews the promise that a restart may have erased (R8). */
   promiseAtStart: boolean;
   /** Set when a transfer starts. The leader then has no lease for the rest of its term (R19). */
   leaseEnded: boolean;
@@ -86,7 +86,7 @@ export interface RaftState<P extends Proposal = Proposal> {
   uncommittedBytes: number;
   transfer: Transfer | null;
   incomingSnapshot: IncomingSnapshot | null;
-  /** According to the leader, all data members have the log on disk up to this index (R24). */
+  /** According to the leader, all members except witnesses have the log on disk up to this index (R24). */
   dataDurableIndex: LogIndex;
   readonly leaderReads: LeaderReads;
   readonly followerReads: FollowerReads;

@@ -43,16 +43,16 @@ export interface RaftStatus {
   readonly configurationIndex: LogIndex;
   /** The last compacted index, with its term and configuration. */
   readonly base: LogBase;
-  /** When this leader's lease expires on the shell's clock, or null if it has none (R19). */
+  /** When this leader's lease expires, on the clock passed to `Raft.step`, or null if it has none (R19). */
   readonly leaseEndMicros: number | null;
-  /** When this server's lease promise expires, or 0 if it never made one (R19). */
+  /** Until when this server has promised not to elect another leader, or 0 if it never did (R19). */
   readonly promisedUntilMicros: number;
   readonly transfer: { readonly to: ServerId; readonly elapsedTicks: number; readonly asked: boolean } | null;
   /** The snapshot that is being received, if any. */
   readonly incomingSnapshot: { readonly from: ServerId; readonly index: LogIndex } | null;
   /** On a witness, the index up to which the log may be compacted. Otherwise `base.index` (R24). */
   readonly witnessCompactable: LogIndex;
-  /** According to the latest leader, all data members have the log on disk up to this index. */
+  /** According to the latest leader, all members except witnesses have the log on disk up to this index. */
   readonly dataDurableIndex: LogIndex;
   readonly electionElapsedTicks: number;
   readonly electionTimeoutTicks: number;

@@ -35,8 +35,8 @@ export interface HardState {
 }
 
 /**
- * A group's leader lease settings (§6.4.1, R19). They are part of the configuration and thus of the log, so all servers
- * use the same values, and a restarted server knows that it may have made a promise (R8).
+ * A group's leader lease settings (§6.4.1, R19). They are part of the configuration and thus of the log. All servers
+ * therefore use the same values, and a restarted server knows that it may have to honor a lease (R8).
  */
 export interface LeaseSettings {
   /** How long a follower neither campaigns nor votes for another server after hearing from its leader. */
@@ -81,7 +81,7 @@ export interface Configuration {
   readonly autoLeave: boolean;
   /** Absent or null if the group does not use leases. */
   readonly lease?: LeaseSettings | null;
-  /** Absent or null if the shell keeps no directory, or the entry predates membership changes. */
+  /** Absent or null if the caller keeps no directory, or if a version without membership changes wrote the entry. */
   readonly directory?: MemberDirectory | null;
 }
 
@@ -105,7 +105,7 @@ export interface ConfigurationAt {
 }
 
 /**
- * The metadata of consecutive entries, which is all that the core knows about them. The shell keeps the bodies.
+ * The metadata of consecutive entries, which is all that the Raft core knows about them. Its caller keeps the bodies.
  * `sizes[i]` is the encoded size of entry `from + i` in bytes.
  */
 export interface EntryShapes {

@@ -8,9 +8,9 @@ import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
 /**
- * A witness leads only to bring a data member up to date, and transfers leadership to the first voter that catches up
- * (R24). A leader with a damaged store does the same (R26). A voter that failed to take over before may also have a
- * damaged store, so it is tried last.
+ * A witness stores only the log, whereas a data member also has the store. A witness leads only to bring a data member
+ * up to date, and transfers leadership to the first voter that catches up (R24). A leader with a damaged store does the
+ * same (R26). A voter that failed to take over before may also have a damaged store, so it is tried last.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
@@ -53,7 +53,7 @@ function leaveToOtherWitness(state: RaftState): void {
   becomeFollower(state, state.currentTerm, null);
 }
 
-/** Returns the recently active voters. Outgoing voters come last, as a fallback. */
+/** Returns the recently active voters. Voters that are leaving a joint configuration come last. */
 function heardVoters({ log, options, progress, ticks }: RaftState): (readonly [ServerId, Progress])[] {
   const heard: (readonly [ServerId, Progress])[] = [];
   for (const voter of [...log.configuration.voters, ...log.configuration.outgoing]) {

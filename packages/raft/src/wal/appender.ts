@@ -12,7 +12,7 @@ import { SegmentPreparer } from "./segment-preparer.js";
 import { CONTROL_RECORDS, WrittenGroup } from "./written-group.js";
 import { queueMicrotask } from "../timers.js";
 
-/** One append: its encoded control records and frames, and their effect on the group's state. */
+/** One append: its encoded entries, hard state and base, and their effect on the group's state. */
 export interface Append extends BatchPart {
   readonly seq: number;
   readonly group: GroupId;
@@ -29,7 +29,7 @@ export interface SegmentUse {
   readonly seed: number;
   /** The number of bytes in use, including the header. */
   bytes: number;
-  /** Whether a later batch follows the segment's first batch. If so, the first batch cannot be a torn tail (W3). */
+  /** Whether another batch was written after the segment's first, which proves that the first is not torn (W3). */
   isFollowed: boolean;
   /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
@@ -83,7 +83,7 @@ export class WalAppender {
     return this.#preparer.spares;
   }
 
-  /** The number of batches written since opening, including seals. */
+  /** The number of batches written since opening, including empty ones. */
   get batches(): number {
     return this.#batches;
   }
@@ -93,8 +93,9 @@ export class WalAppender {
   }
 
   /**
-   * Writes and syncs `appends` as one batch. An empty list writes a seal (W3). `done` is called when the batch is
-   * durable or has failed. After a failure the batch may or may not be on disk. Calls must not overlap.
+   * Writes and syncs `appends` as one batch. An empty list writes a seal: an empty batch that proves to recovery that
+   * the previous batch was complete (W3). `done` is called when the batch is durable or has failed. After a failure the
+   * batch may or may not be on disk. Calls must not overlap.
    */
   append(appends: readonly Append[], done: Completion): void {
     if (this.#failed !== null || this.#done !== null) {
@@ -202,8 +203,8 @@ export class WalAppender {
           // The previous batch now has a successor. It is in the previous segment if this batch starts a new one.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
-          // The next segment is prepared when this one is half full. That is early enough, and a small log never needs
-          // it.
+          // The next segment is prepared once this one is half full. That leaves enough time, and a log that stays
+          // small never pays for a second file.
           if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
         }
         this.#finish(syncError);
@@ -211,7 +212,7 @@ export class WalAppender {
     });
   }
 
-  /** Updates each group's state. In the batch, the copied state of `controlParts` groups precedes the appends. */
+  /** Updates each group's state and entry locations. The batch starts with the records of `controlParts` groups. */
   #note(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
     let record = controlParts * CONTROL_RECORDS;
     for (const append of appends) {

@@ -25,7 +25,7 @@ export class Damage {
   readonly offset: number;
   readonly expected: string;
   readonly found: string;
-  /** Whether all checksums match. If so, the batch is not a torn tail, but this version cannot read it (W3). */
+  /** Whether all checksums match. If so, the batch was written completely, but this version cannot read it (W3). */
   readonly isWhole: boolean;
   /** Whether the file ends inside the batch. Segments are preallocated (W4), so a crash cannot cause this. */
   readonly isCutShort: boolean;

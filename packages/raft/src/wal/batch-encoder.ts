@@ -13,7 +13,7 @@ import {
   writeRecordHeader,
 } from "./record.js";
 
-/** One append's share of a batch: encoded control records, then entries of one group. */
+/** One append's share of a batch. `control` holds its encoded hard state and base, which precede the entries. */
 export interface BatchPart {
   readonly control: readonly Buffer[];
   readonly entries: readonly Frame[];

@@ -43,8 +43,8 @@ export class Compaction {
 
   pin(): Pin {
     const { groups, segments } = this.#options;
-    // A segment's copy of the groups' state is safe only once another batch follows it. Until then, recovery could
-    // discard the copy as a torn tail, so the previous segment is still needed.
+    // Each segment's first batch copies the state of all groups. Recovery may discard the log's last batch as torn, so
+    // that copy is safe only once another batch follows it. Until then, the previous segment is still needed.
     const last = segments.findLast((segment) => segment.isFollowed);
     let pin: Pin = { segment: last?.number ?? 0, group: null };
     for (const group of groups.values()) {
@@ -55,9 +55,9 @@ export class Compaction {
   }
 
   /**
-   * Deletes the segments before the pin, oldest first, until `stopped` returns true. Each unlink is synced before the
-   * next, so a crash leaves no gap. Up to `sparesMax` files are kept under a temporary name for recycling (W13).
-   * Concurrent calls are serialized.
+   * Deletes the segments that are no longer needed, oldest first, until `stopped` returns true. Each unlink is synced
+   * before the next, so a crash leaves no gap. Up to `sparesMax` files are kept under a temporary name for recycling
+   * (W13). Concurrent calls are serialized.
    */
   run(stopped: () => boolean, sparesMax: number): Promise<DeletedSegments> {
     const run = this.#running.then(() => this.#delete(stopped, sparesMax));

@@ -18,7 +18,7 @@ export class Digest {
     const end = this.#length + to - from;
     if (end > this.#bytes.length) this.#grow(end);
     if (to - from <= SMALL_BYTES) {
-      // Most calls copy the eight checked bytes of one entry. For so few bytes, a loop is faster than a native call.
+      // Most calls copy just one entry's length and checksum. For eight bytes, a loop is faster than a native call.
       for (let at = from, target = this.#length; at < to; at += 1, target += 1)
         this.#bytes[target] = source[at] ?? 0;
     } else {

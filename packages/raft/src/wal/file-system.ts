@@ -2,8 +2,8 @@
 export type Completion = (error: Error | null) => void;
 
 /**
- * `create` creates or truncates the file. With `synced`, `writev` also syncs if the platform supports that. The caller
- * must still call `datasync`, which does nothing on such a platform.
+ * `create` creates or truncates the file. With `synced`, `writev` also syncs on platforms that support this, and
+ * `datasync` then does nothing. Other platforms need `datasync`, so the caller must always call it.
  */
 export type FileAccess = "read" | "write" | "create" | "synced";
 
@@ -27,7 +27,7 @@ export interface LogFile {
   truncate(bytes: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
-  /** Keeps the writer from recycling this file until it is closed (W13). Needed only for concurrent readers. */
+  /** Called by readers of a live log. Until this file is closed, the writer will not reuse it (W13). */
   hold?(): void;
   /** Whether a reader has called `hold`. This file must be open for writing. */
   isHeld?(): boolean;

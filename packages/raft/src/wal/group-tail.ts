@@ -9,7 +9,7 @@ import type { TermRuns } from "./term-runs.js";
 import type { LogBatch } from "./types.js";
 
 const NO_ENTRIES = logIndex(0);
-/** An append may fill only half a batch, because a segment's first batch also carries the state of all groups. */
+/** An append may fill only half of the largest batch, since a segment's first batch also holds all groups' state. */
 const APPEND_BYTES_MAX = BATCH_BYTES_MAX / 2;
 
 /** The pending append `seq` replaces the entries from `from` on, so their copies on disk are stale. */
@@ -64,8 +64,8 @@ export class GroupTail {
   }
 
   /**
-   * Validates the group's next batch and encodes its control records. If the log contains the index and term of a new
-   * base, the entries above that base are kept. Otherwise the base replaces the whole log (R23).
+   * Validates the group's next batch and encodes its hard state and base. A base is the last compacted entry. If the
+   * log has an entry with a new base's index and term, the entries above it are kept. Otherwise all are dropped (R23).
    * @throws {InvariantViolation} if the entries leave a gap or the base moves back. Nothing is changed then.
    */
   accept(batch: LogBatch, seq: number): Append {

@@ -9,7 +9,7 @@ import type { ReadBatch, TornTail } from "./recovery.js";
 import { segmentNumber } from "./segment.js";
 import { StableView } from "./stable-view.js";
 
-/** An entry, a control record or a seal (an empty batch), as stored in the log. */
+/** An entry, a hard state, a base or a seal (an empty batch), as stored in the log. */
 export interface InspectedRecord {
   readonly file: string;
   /** The record's location in the file, in bytes. For a seal, the location of its batch. */

@@ -1,5 +1,5 @@
 const BLOCK_BYTES_MAX = 512 * 1024;
-/** Spare capacity, in blocks. The first and last block are only partly used, and unsynced entries cannot be evicted. */
+/** Blocks allowed beyond the size limit, since some are only partly used and unsynced entries cannot be evicted. */
 const EXTRA_BLOCKS = 4;
 /** The memtable is divided into this many blocks, or more if they would exceed `BLOCK_BYTES_MAX`. */
 const BLOCKS_MIN = 8;
@@ -7,14 +7,15 @@ const BLOCKS_MIN = 8;
 export interface Block {
   readonly bytes: Buffer;
   used: number;
-  /** The number of runs of entries stored in the block. */
+  /** The number of runs (groups of consecutive entries) stored in the block. */
   runs: number;
 }
 
 /**
- * A pool of equally sized blocks that hold the memtable's entries. An oversized entry gets its own block. If the
- * memtable kept the entries' original buffers, V8 would promote them to its old space. Every 64 MiB of such buffers
- * triggers a full garbage collection, which under load would mean one every few seconds.
+ * A pool of equally sized blocks that hold copies of the memtable's entries. An oversized entry gets its own block.
+ *
+ * Copying avoids garbage collection. If the memtable kept the entries' original buffers, V8 would promote them to its
+ * old space, and every 64 MiB of them would trigger a full collection. Under load that is one every few seconds.
  *
  * Released blocks are overwritten, so references to them must not escape the memtable.
  */

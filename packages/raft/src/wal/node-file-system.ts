@@ -38,7 +38,7 @@ const FLAGS: Readonly<Record<FileAccess, number>> = {
   synced: constants.O_RDWR | SYNC_WRITES,
 };
 
-/** Linux's IOV_MAX. libuv would split a longer list into several calls and report only an error of the first call. */
+/** Linux's IOV_MAX. libuv would split a longer list into several calls, and hide an error in any but the first. */
 const PIECES_MAX = 1_024;
 
 /** An O_DSYNC write was short. */
@@ -118,11 +118,11 @@ class NodeFile implements LogFile {
 
   hold(): void {
     try {
-      // `tryLock` returns false only if the writer is already recycling the file. The file has then lost its segment
-      // name, which the reader notices when it lists the directory again.
+      // The result can be ignored. `tryLock` fails only if the writer is already reusing the file for a new segment.
+      // The file has then lost its old name, which the reader notices when it lists the directory again.
       tryLock(this.#fd, { shared: true });
     } catch {
-      // The file system does not support locks. No writer can run on it (W6), so the file cannot be recycled.
+      // The file system does not support locks. A writer needs one to start (W6), so nothing can reuse this file.
     }
   }
 

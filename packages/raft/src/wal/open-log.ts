@@ -13,9 +13,9 @@ export interface OpenedLog {
 }
 
 /**
- * Opens the log in a locked directory. Recovers the contents, makes them durable, and claims the next epoch by starting
- * a new segment with every group's state. That first batch follows all recovered data, so later corruption of that data
- * cannot be mistaken for a torn tail (W3, W6, W10, W11).
+ * Opens the log in a locked directory. Recovers the contents, makes them durable, and claims the next writer epoch by
+ * starting a new segment with every group's state. Recovery may discard only the log's last batch as torn. Writing a
+ * new batch thus ensures that later damage to the recovered data is reported as corruption (W3, W6, W10, W11).
  */
 export async function openLog(options: Required<LogWriterOptions>): Promise<OpenedLog> {
   const { fileSystem, dir, onEvent, onProgress } = options;

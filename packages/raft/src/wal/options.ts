@@ -10,14 +10,14 @@ export interface LogWriterOptions {
   readonly dir: string;
   /** The preallocated size of a segment: a multiple of 4,096, from 4 KiB to 1 GiB. Default 64 MiB. */
   readonly segmentBytes?: number;
-  /** The idle time after which an empty batch seals the log (W3). From 1 to 60,000. Default 100. */
+  /** The idle time before an empty batch marks the last write as complete (W3). From 1 to 60,000. Default 100. */
   readonly sealAfterMs?: number;
   /** Whether to cache recent entries in memory. Default true. Without the cache, the log is in "WAL-only mode". */
   readonly enableMemtable?: boolean;
   /** The size limit of each group's memtable. Default 64 MiB. */
   readonly memtableBytes?: number;
   readonly fileSystem?: FileSystem;
-  /** The clock for the seal timer. Defaults to the real clock. */
+  /** The clock that measures `sealAfterMs`. Defaults to the real clock. */
   readonly clock?: LogClock;
   readonly onEvent?: WalEventHandler;
   /** Called after each segment is read during recovery, which can take a while for a long log. */

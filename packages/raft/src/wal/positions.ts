@@ -1,6 +1,6 @@
 import type { LogIndex } from "../core/types.js";
 
-/** The initial distance between marks. A read scans at most about this far before it reaches its first entry. */
+/** The initial distance between marks (see `Positions`). A read skips at most about this much to reach an entry. */
 const STRIDE_BYTES_MIN = 64 * 1024;
 const MARKS_MAX = 16_384;
 
@@ -19,11 +19,12 @@ export interface Mark extends RecordLocation {
 }
 
 /**
- * A sparse index from one group's entries to their location on disk. There is a mark every 64 KiB and a boundary mark
- * at each overwrite, and reads scan forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds
- * the memory. Boundary marks are never dropped, but each leader change above the base adds at most one.
+ * A sparse index from one group's entries to their location on disk. There is a mark every 64 KiB, and reads scan
+ * forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds the memory.
  *
- * The first copy of an entry that a scan finds is the current copy, because an overwrite would have added a mark.
+ * The files are append-only, so an overwritten entry stays on disk and its replacement comes later. Each overwrite adds
+ * a boundary mark, which makes scans jump to the replacement. The first copy of an entry that a scan finds is thus the
+ * current one. Thinning never drops boundary marks, but each leader change adds at most one.
  */
 export class Positions {
   #marks: Mark[] = [];
@@ -93,8 +94,9 @@ export class Positions {
   }
 
   /**
-   * Doubles the spacing between marks. Simply dropping every other mark each time would leave the oldest marks hundreds
-   * of MiB apart, and the leader would scan that much for each append to a lagging follower.
+   * Doubles the spacing and drops the marks that are now too close together. Dropping every other mark instead would
+   * thin the oldest marks again and again, until they were hundreds of MiB apart. The leader would then scan that much
+   * for each append to a lagging follower.
    */
   #thin(): void {
     this.#strideBytes *= 2;
@@ -103,7 +105,7 @@ export class Positions {
       const before = kept.at(-1);
       if (mark.boundary || before === undefined || !this.#isNear(before, mark)) kept.push(mark);
     }
-    // Spacing leaves at least one mark per segment. If that is still too many, every other mark is dropped.
+    // The loop keeps at least one mark per segment. With very many segments, every other mark must be dropped too.
     const isEnough = kept.length <= MARKS_MAX / 2;
     this.#marks = isEnough ? kept : kept.filter((mark, at) => mark.boundary || at % 2 === 0);
   }

@@ -21,8 +21,9 @@ export interface EntryRequest {
 }
 
 /**
- * Reads entries from the segments, scanning forward from the nearest mark in 1 MiB pieces so that the event loop is
- * never blocked for long (C5). The requested entries must be durable and not being overwritten.
+ * Reads entries from the segment files. A scan starts at the nearest indexed location (a `Mark`) and reads 1 MiB at a
+ * time, so that the event loop is never blocked for long (C5). The requested entries must be durable and not being
+ * overwritten.
  */
 export class EntryReader {
   readonly #fileSystem: FileSystem;
@@ -43,7 +44,8 @@ export class EntryReader {
   async read(positions: Positions, request: EntryRequest): Promise<Frame[]> {
     const walk = new EntryWalk(request);
     const marks = positions.covering(request.from, request.to);
-    // The scan restarts at each boundary mark, to skip overwritten entries. It needs no other mark but the first.
+    // Overwritten entries stay on disk, and a boundary mark points to their replacements. The scan starts at the first
+    // mark and jumps to each boundary mark. It ignores the other marks.
     const legs = marks.filter((mark, at) => at === 0 || mark.boundary);
     for (let at = 0; at < legs.length && !walk.full; at += 1) {
       const leg = legs[at];

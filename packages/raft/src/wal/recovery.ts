@@ -103,7 +103,7 @@ export class RecoveryRun {
   #lastSeq = 0;
   #newestEpoch = 0;
   readonly #dir: string;
-  /** Without this callback nothing retains the frames, so the read buffer can be reused. */
+  /** Called for each valid batch. If it is null, nothing retains a batch's bytes, so the read buffer can be reused. */
   readonly #onBatch: ((batch: ReadBatch) => void | Promise<void>) | null;
 
   constructor(dir: string, onBatch: ((batch: ReadBatch) => void | Promise<void>) | null = null) {
@@ -139,8 +139,8 @@ export class RecoveryRun {
     const { offset, header, records } = step;
     const torn = this.#garbage[0];
     if (torn !== undefined) {
-      // Recovery truncates a torn tail before any new batch is written (W3). Garbage before a valid batch is
-      // corruption.
+      // Recovery truncates a torn tail before any new batch is written (W3). Garbage that is followed by a valid batch
+      // is therefore corruption.
       throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
     }
     const expected = this.#lastBatchNumber + 1;

@@ -23,8 +23,8 @@ export async function repair(
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
   for (const segment of recovery.segments) {
-    // A segment without batches is synced even if it needs no truncation, because an earlier recovery may have been
-    // killed between truncating and syncing it. `rewrite` covers the same case for the segment with the last batch.
+    // Truncating also syncs. A segment without batches gets this even if it has the right size, because an earlier
+    // recovery may have been killed between truncating and syncing it. `rewrite` syncs the segment with the last batch.
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }
@@ -32,8 +32,8 @@ export async function repair(
 }
 
 /**
- * Deletes the segments that have no batch, and returns the others. Call it only after the new epoch's segment exists,
- * because an empty segment may be the only record of the previous epoch (W6).
+ * Deletes the segments that have no batch, and returns the others. Each opening starts a segment with the next writer
+ * epoch. Call this only once that segment exists, because an empty one may be the only record of the last epoch (W6).
  */
 export async function removeEmpty(
   fileSystem: FileSystem,

@@ -109,7 +109,8 @@ export class SegmentCursor {
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
     const { isRecycled } = this.#segment;
-    // A recycled file still holds old data (W13), so the tail counts as written only if the end mark is missing.
+    // In a fresh file, any nonzero byte counts as written. A recycled file still holds old data (W13), so the writer
+    // puts zeros after each batch. Such a file counts as written only if those zeros are missing.
     let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);

@@ -36,7 +36,8 @@ export class SegmentPreparer {
     let prepared = await this.prepare();
     this.#prepared = null;
     if ("error" in prepared && (isOutOfFiles(prepared.error) || isOutOfSpace(prepared.error))) {
-      // The shortage may be hours old, so try again. The attempt uses a new file, so no failed write is retried (W1).
+      // The background attempt may have failed hours ago, so try again. This uses a new file, so it does not break the
+      // rule that a failed write is never retried (W1).
       prepared = await this.prepare();
       this.#prepared = null;
     }

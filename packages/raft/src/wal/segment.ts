@@ -62,7 +62,7 @@ export function segmentNumber(name: string): number | null {
   return Number.isSafeInteger(number) && number > 0 && name === segmentName(number) ? number : null;
 }
 
-/** Matches a half-prepared segment (W4) or a spare (W13). Such files are safe to delete after a crash. */
+/** Matches a half-prepared segment (W4) or a file kept for recycling (W13). Both are safe to delete after a crash. */
 export function isTemporaryName(name: string): boolean {
   return name.endsWith(TEMPORARY_SUFFIX);
 }
@@ -163,8 +163,9 @@ export async function recycleSegment(
       return null;
     }
     await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
-    // A crash can lose an end mark that falls in the file's last bytes. Stale data there would look like a truncated
-    // batch, so those bytes are zeroed too.
+    // A crash can lose an end mark, which exposes the old data there. If fewer bytes than a batch header remain in the
+    // file, recovery would take that data for a truncated batch, which is corruption. The last bytes are therefore
+    // zeroed.
     await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
     await prepared.sync();
   } finally {

@@ -36,14 +36,15 @@ export class ShapeBuilder {
       this.#to += 1;
       if (frame.kind === "configuration") this.#configurations.push(copyOf(frame));
     }
-    // Exact sizes are needed only for entries of a leader's current term (R14). Recovered entries are always older.
+    // Only a leader's entries of its current term need exact sizes (R14). Recovered entries are from earlier terms.
     this.#sizes.settle(this.#to - 1);
   }
 
   /** `lastIndex` is the log's last index once the base is set. */
   setBase(base: LogBase, lastIndex: LogIndex): void {
     if (lastIndex <= base.index) this.#restart(base.index + 1);
-    // The entries up to `lastIndex` were in segments that have been deleted. A later base record covers them (W5).
+    // The record refers to entries that recovery has not seen. They were in segments that have since been deleted, so a
+    // later base record will mark them as compacted (W5).
     else if (lastIndex >= this.#to) this.#restart(lastIndex + 1);
     else {
       this.#truncate(logIndex(lastIndex + 1));

@@ -6,7 +6,7 @@ import { setTimeout } from "../timers.js";
 /** An incomplete tail is reread at most this many times, at the interval below, before it is accepted as final. */
 const TAIL_READS_MAX = 20;
 const TAIL_REREAD_MS = 25;
-/** The tail is in the last segment, or in the segment before it if the last has no batches yet. */
+/** The log ends in the last segment, or in the one before it if the last has no batches yet. */
 const TAIL_SEGMENTS = 2;
 
 /**
@@ -83,8 +83,9 @@ export class StableView {
   }
 
   /**
-   * Hides the part of a segment after its last complete batch, if that part is empty or the writer is still adding
-   * batches. Trailing bytes that do not change stay visible, since they are a torn tail or corruption.
+   * Decides where the view of a segment ends. Invalid bytes after the last complete batch may be a write in progress,
+   * so the segment is reread for a while. If more batches appear, or nothing follows, the view ends after the last
+   * complete batch. Otherwise the invalid bytes stay visible, since they are a torn tail or corruption.
    */
   async #bound(path: string): Promise<void> {
     const opened = this.#files.get(path);

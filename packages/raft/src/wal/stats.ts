@@ -28,7 +28,7 @@ export interface WalStats {
   /** The number and size of the appends that are not durable yet. */
   readonly queuedAppends: number;
   readonly queuedBytes: number;
-  /** The number of batches written since opening, including seals. Each takes one write and one sync. */
+  /** The number of batches written since opening, including empty ones. Each takes one write and one sync. */
   readonly batches: number;
   readonly fsyncs: number;
 }
