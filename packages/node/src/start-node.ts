@@ -46,7 +46,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
     onSynced: (tookMs) => timings.logSync.observe(tookMs),
     onProgress: (segments, segmentsTotal) => lines.log(segments, segmentsTotal),
     onEvent: (event) => {
-      // The node must stop even if no caller is waiting for the failed batch, such as a sealing batch (W1).
+      // A failed log write must stop the node, even if no caller is waiting for that write's result (W1).
       if (event.kind === "poisoned") node?.fail(event.error);
       else logWalEvent(logger, event);
     },
@@ -66,7 +66,10 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
   return node;
 }
 
-/** Marks the mounted disks before anything is written to them, and returns warnings about the data directory. */
+/**
+ * Writes a marker file to each disk mounted for the data directory, so that a later start can detect a missing mount.
+ * Returns warnings about the data directory.
+ */
 function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
   // Without --init or --join, an empty directory is rejected anyway, so unmarked disks need no warning.

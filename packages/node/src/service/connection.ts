@@ -33,7 +33,7 @@ import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
 import type { WriteAdmission } from "./writes/admission.js";
 
-/** Every client may leave this many bytes unread, even when the node's total is over its limit. */
+/** A client with at most this many bytes of unread replies is not penalized when `isCrowded` is true. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionOptions {
@@ -72,7 +72,10 @@ export class ClientState implements Caller, Reader {
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
-  /** True at half the limit of unread bytes. Reads are then refused, as they are for native clients. */
+  /**
+   * True if the client's unread replies exceed half of `unreadBytesMax`, or exceed UNREAD_BYTES_MIN while `isCrowded`
+   * is true. The client's reads are then refused.
+   */
   get isBehind(): boolean {
     const { unsentBytes } = this.#client;
     const { isCrowded, unreadBytesMax } = this.options;

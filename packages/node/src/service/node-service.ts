@@ -63,7 +63,7 @@ export class NodeService implements Service {
     const leader = this.#parts.serving()?.group.leader ?? null;
     const serverId = leader === null ? null : this.#parts.formation.serverIdOf(leader.name);
     if (leader === null || serverId === null) return null;
-    // This getter runs at every tick, and a spread with an extra field would cost V8 about 15 µs.
+    // The fields are listed because `{ ...leader, serverId }` takes about 15 µs, and this getter runs at every tick.
     return { name: leader.name, address: leader.address, term: leader.term, serverId };
   }
 

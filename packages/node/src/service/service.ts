@@ -48,14 +48,17 @@ export interface Service {
   data(): ServiceData | null;
   /** Returns the members that this node knows of, or an empty list before the cluster has formed. */
   members(): readonly MemberInfo[];
-  /** Returns the status, with keys removed (A3). `hash` is true to hash the whole store, or a revision to hash at. */
+  /**
+   * Returns the status. Its error messages do not reveal stored keys (A3).
+   * @param hash true to hash the whole store, or the revision at which to hash it.
+   */
   status(hash: boolean | number): Promise<NodeStatus>;
   /**
    * Passes a snapshot file to `write`, piece by piece. Resolves with null after the last piece, or with a refusal.
    * @throws the error of `write`, or an error if `write` stalls or the store fails.
    */
   saveSnapshot(write: (bytes: Uint8Array) => Promise<void>, login?: Login): Promise<RequestRefusal | null>;
-  /** Registers a client, which gets the same share of the node as a native connection (C5, C7). */
+  /** Registers a client. Its requests are limited and scheduled like those of a native connection (C5, C7). */
   connect(client: ServiceClient): ServiceConnection;
   /** Stops the node because of a bug. */
   fail(error: unknown): void;
@@ -68,7 +71,10 @@ export interface Protocol {
   leaderChanged?(): void;
   /** Called about every 10 to 150 ms once the cluster has formed. `nowMs` is monotonic. */
   tick?(nowMs: number): void;
-  /** Called after an applied batch's replies and events, to send them together. Not called after other replies. */
+  /**
+   * Called after all replies and events of an applied batch have been passed to the protocol, so that the protocol can
+   * send them together. It is not called after replies that are produced outside a batch.
+   */
   flush?(): void;
 }
 
@@ -78,7 +84,7 @@ export interface ServiceClient {
   readonly unsentBytes: number;
   /** The memory account for the keys of the client's watches. Defaults to a new account. */
   readonly kept?: KeptAccount;
-  /** Called with true when the client has used up its share. Stop reading requests until it is called with false. */
+  /** Called with true when the client has too many requests in progress. Stop reading until called with false. */
   onFull(isFull: boolean): void;
 }
 
@@ -121,7 +127,10 @@ export interface Read<Result> {
   readonly deadlineMs: number;
   /** True for anything but the read of one key. Large reads queue behind those of other clients. */
   readonly isLarge: boolean;
-  /** Reads the data. It must not reply, since it may be rerun (R19). Revision errors that it throws become refusals. */
+  /**
+   * Reads the data. It must not reply, because it is run again if the leader lease expires meanwhile (R19). If it
+   * throws because a revision is compacted or in the future, `refused` is called.
+   */
   run(data: ServiceData): Result | Promise<Result>;
   /** Answers the client, and returns the approximate size of the answer. */
   send(result: Result): number;
@@ -168,7 +177,7 @@ export interface WatchGroup {
   cancel(watchId: number): void;
   /** Returns the revision up to which this watch has delivered every event, or null for an unknown watch. */
   seenThrough(watchId: number): number | null;
-  /** Returns the revision that all watches have reached, or null while any of them is behind. */
+  /** Returns the revision up to which all watches have delivered every event, or null while any watch is behind. */
   syncedRevision(): number | null;
   close(): void;
 }

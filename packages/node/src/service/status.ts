@@ -38,7 +38,7 @@ export interface NodeStatus {
    */
   readonly stateHash: string | null;
   readonly stateHashIndex: number | null;
-  /** The last index at which this replica's hash matched a majority, or 0. */
+  /** The last log index at which this replica's hash matched the hashes of a majority, or 0. */
   readonly hashComparedIndex: number;
   /** Describes a known mismatch between replicas, or null if there is none. */
   readonly hashAlarm: string | null;
@@ -157,7 +157,7 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
   }
 }
 
-/** Removes keys from the status's error messages, so that any client may see it (A3). */
+/** Removes stored keys from the status's error messages, so that any client may see the status (A3). */
 export function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
   const { failure, hashAlarm, healing } = found;
   return {

@@ -2,7 +2,10 @@ import { createServer } from "node:net";
 import type { Server } from "node:net";
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 
-/** Stay below Linux's ephemeral ports, or a client dialing a stopped node could get its port and connect to itself. */
+/**
+ * The ports lie below Linux's ephemeral range. Otherwise a client that dials a stopped node could be assigned that
+ * node's port as its source port, and connect to itself.
+ */
 const FROM = 20_000;
 const TO = 32_000;
 /** Each process claims one block of ports by listening on the block's first port until it exits. */

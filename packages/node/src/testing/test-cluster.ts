@@ -64,7 +64,7 @@ export async function startCluster(nodes: TestNodes, timeoutMs: number): Promise
   const cluster = clusterOf(nodes, timeoutMs);
   await nodes.startAll();
   await cluster.leader();
-  // A majority can elect a leader even though one node has failed.
+  // Having a leader does not prove that every node started, because a majority suffices to elect one.
   for (const failure of nodes.failures.values()) throw failure;
   // The nodes do not log, so without this warning a test would see only a client timeout. The warning is passed as a
   // string, because Node.js rejects an Error from another VM context.

@@ -36,7 +36,10 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /** Calls `onApplied` when all acknowledged writes are applied or the leader is lost. Calls `onLate` on timeout. */
+  /**
+   * Calls `onApplied` once this node has applied all writes that it has acknowledged, or once no leader is known. Calls
+   * `onLate` instead if the deadline passes first.
+   */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();
@@ -47,9 +50,9 @@ export class AnsweredWrites {
   }
 
   /**
-   * Waits until this node has applied every write that it may have acknowledged before it restarted. A watch opened
-   * earlier would deliver old writes as new events. Returns null if no wait is needed or no leader is known. The
-   * promise resolves with null on success, or with a refusal at the deadline.
+   * Waits until this node has applied every write that it may have acknowledged before it restarted. Without this wait,
+   * a new watch would deliver those old writes as new events. Returns null if no wait is needed or no leader is known.
+   * The promise resolves with null on success, or with a refusal at the deadline.
    */
   replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
     if (this.#mayShow(0)) return null;
@@ -75,8 +78,9 @@ export class AnsweredWrites {
   #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
-    // After a restart, the store is back at its checkpoint (S3) and the index of the last acknowledged write is
-    // unknown. The first read index since the restart is at least as high, and so is the index of any new write.
+    // An `index` of 0 means that this process has acknowledged no write, but an earlier process may have. The indexes
+    // of those writes are unknown, and a restart resets the store to its checkpoint (S3). The first read index obtained
+    // since the restart covers all of those writes, so the node waits for that index.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
     // A member without a leader still serves its local state.
     return needed <= group.appliedIndex || group.leader === null;

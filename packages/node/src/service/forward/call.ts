@@ -53,7 +53,7 @@ abstract class LeaderCall {
 
 export type Call = WriteCall | RequestCall;
 
-/** The budget and the latency histogram for a client's write. The node's own writes have no account. */
+/** The byte budget that a client's write is charged to, and its latency histogram. Internal writes have neither. */
 interface WriteAccount {
   readonly budget: { give(call: WriteCall): void };
   readonly took: DurationHistogram;
@@ -83,7 +83,7 @@ export class WriteCall extends LeaderCall implements Permitted {
     this.#account = from.account ?? null;
   }
 
-  /** False for the only two commands that are safe to execute twice. */
+  /** A session deduplicates resent writes. The two commands that are safe to execute twice need no session. */
   get needsSession(): boolean {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
   }
@@ -113,7 +113,7 @@ export class RequestCall extends LeaderCall {
     this.#onReply = from.onReply;
   }
 
-  /** Membership requests cannot be deduplicated, so they are resent only after an explicit refusal. */
+  /** True for membership requests. They cannot be deduplicated, so they are resent only after an explicit refusal. */
   get changesMembers(): boolean {
     return this.request[1] === Op.memberChange || this.request[1] === Op.leaderTransfer;
   }

@@ -22,7 +22,10 @@ export interface ForwardConnectionOptions extends ForwardHandlerOptions {
   readonly onAnswers: (member: ForwardConnection) => void;
 }
 
-/** The leader's end of a `forward` connection. It decodes calls, and sends each turn's results as one frame. */
+/**
+ * The leader's end of a connection on which another member forwards calls. The results produced in one event-loop turn
+ * are sent back in one frame.
+ */
 export class ForwardConnection implements ForwardingMember {
   readonly #options: ForwardConnectionOptions;
   readonly #back: ReplyChannel;

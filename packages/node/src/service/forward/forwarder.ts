@@ -16,7 +16,7 @@ import { OwnSession } from "./own-session.js";
 
 /** Only writes keep the session alive. After an idle session expires, the next write opens a new one. */
 const SESSION_TTL_MS = 30_000;
-/** A frame is closed once its writes reach this size. */
+/** Calls are added to a frame until its writes reach this size. The remaining calls go into the next frame. */
 const FRAME_BYTES = 1024 * 1024;
 const EXPIRY_INTERVAL_MS = 50;
 
@@ -80,7 +80,10 @@ export class Forwarder {
     return this.#sent.size;
   }
 
-  /** `isLight` is true if the call's client is within its share of the node (C5). */
+  /**
+   * `isLight` is true if the call's client has few requests in progress. The leader is told about such clients, so that
+   * it throttles the busy clients in their favor (C5).
+   */
   add(call: Call, isLight: boolean): void {
     if (this.#stopped) {
       call.fail(STOPPING);
@@ -105,7 +108,8 @@ export class Forwarder {
   leaderChanged(leader: LeaderHint | null): void {
     this.#leader = leader;
     if (leader === null) return;
-    // Membership requests keep waiting for the old leader's answer, since they may have caused the new term.
+    // Calls sent in an earlier term are resent, except for membership requests. Such a request may itself have caused
+    // the new term, so it keeps waiting for the old leader's answer.
     this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
     this.#endRest();
   }
@@ -140,7 +144,8 @@ export class Forwarder {
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // This refusal is not recorded in the session, so it does not rule out that an earlier copy succeeded.
+    // The session remembers most results, so a resent copy gets the result of the first copy. UNAUTHENTICATED is not
+    // remembered, so an earlier copy of this write may still have succeeded.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
       this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
@@ -163,7 +168,8 @@ export class Forwarder {
     if (isToldAtOnce(result)) call.succeed(result);
     else {
       const succeed = (): void => call.succeed(result);
-      // A stopping node serves no more reads, so it can acknowledge a write that it has not applied.
+      // The acknowledgment waits so that later reads on this node see the write. A stopping node serves no more reads,
+      // so it can acknowledge the write without having applied it.
       const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
       this.answered.whenApplied(call.expiresAtMs, succeed, late);
     }
@@ -235,7 +241,8 @@ export class Forwarder {
     }
     const lane = this.#options.laneTo(leader.name);
     if (lane?.isUnknownThere === true) {
-      // Calls sent to an earlier leader keep waiting, because a later leader may still report their outcome.
+      // The leader's version does not support forwarding, so the waiting calls fail. A call that may have taken effect
+      // under an earlier leader keeps waiting, because a later leader may still report its outcome.
       const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
       this.#failWaiting((call) => !call.mayBeDone, unavailable(message));
     } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
@@ -275,7 +282,8 @@ export class Forwarder {
     this.#isOpeningSession = true;
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
-      // UNAVAILABLE may just mean that `sessionOpen` timed out. Writes with later deadlines can still succeed.
+      // If no session can be opened, the writes that need one fail. UNAVAILABLE is an exception: it may just mean that
+      // `sessionOpen` timed out, and writes with later deadlines can still succeed.
       if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
@@ -286,7 +294,7 @@ export class Forwarder {
       this.#isOpeningSession = false;
       this.wake();
     };
-    // The session is owned by the member user from the start, so that no client can take it over (A5).
+    // If any waiting call has a user, the session is opened as MEMBER_USER, so that no client can take it over (A5).
     const user = this.#waiting.some((call) => call.user !== 0) ? MEMBER_USER : 0;
     const from = {
       user,
@@ -341,8 +349,9 @@ export class Forwarder {
 }
 
 /**
- * Returns true if an OVERLOADED result should be retried. If an earlier copy may have succeeded, only a retry can
- * reveal the outcome. If the cause is too many unconfirmed results, the condition clears quickly.
+ * Returns true if the result is an OVERLOADED refusal that should be retried. There are two such cases. First, an
+ * earlier copy may have succeeded, and only a retry can reveal the outcome. Second, the leader stores too many results
+ * whose receipt has not been confirmed, a condition that clears quickly.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
   if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;

@@ -18,7 +18,7 @@ export interface ForwardingOptions extends ForwarderOptions {
   readonly onAnswered: () => void;
 }
 
-/** Handles both ends of the `forward` lane: this node's calls to the leader, and other members' calls to this node. */
+/** Handles forwarding in both directions: this node's calls to the leader, and other members' calls to this node. */
 export class Forwarding implements ForwardEnds {
   readonly forwarder: Forwarder;
   readonly #options: ForwardingOptions;

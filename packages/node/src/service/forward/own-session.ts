@@ -12,7 +12,10 @@ export class OwnSession {
     this.id = id;
   }
 
-  /** Writes with a lower number are never resent. Once this value is in the log, late copies of them are ignored. */
+  /**
+   * All writes with a lower sequence number are finished and will not be resent. This value is sent with later writes,
+   * and once it is in the log, the state machine ignores delayed copies of the finished writes.
+   */
   get answeredBelow(): number {
     return this.#answeredBelow;
   }

@@ -1,4 +1,4 @@
-// Supports protocols written for 0.2.0, which check the leader lease themselves and reply from within `run`.
+// Supports the read interface of raftkv 0.2.0, where a read checks the leader lease itself and replies within `run`.
 import { InvariantViolation } from "raft-ts";
 import type { ReadNeed } from "../../auth/authorize.js";
 import type { RequestRefusal } from "../../base/refusals.js";
@@ -9,7 +9,7 @@ import type { ReadContext } from "./read-path.js";
 
 type Data = Pick<ServingData, "store" | "machine">;
 
-/** @deprecated A `Read` does not check the lease. */
+/** Lets a `LentRead` check the leader lease. @deprecated Use `Read`, for which the node checks the lease. */
 export interface ReadLeave {
   holds(): boolean;
 }
@@ -28,8 +28,9 @@ export interface LentRead {
 const EXPIRED_PERMIT: ReadPermit = { isValid: () => false };
 
 /**
- * Adapts a `LentRead` to `Read`. A `LentRead` checks the lease itself, so the adapter overrides the permit. The read
- * path then repeats a read that returned null, and never repeats a read that has already replied.
+ * Adapts a `LentRead` to `Read`. Normally the node checks `context.permit` after `run`, and reruns the read if the
+ * permit has expired. A `LentRead` has already checked and replied by then, so the adapter replaces the permit: with an
+ * expired permit if the read returned null, and otherwise with a permit that never expires.
  */
 export function adaptLentRead(read: LentRead) {
   return {

@@ -16,7 +16,7 @@ const CONCURRENCY = 8;
 /** After a reply of LARGE_BYTES or more, all of that client's reads go through the queue for LARGE_MS. */
 const LARGE_BYTES = 64 * 1024;
 const LARGE_MS = 1_000;
-/** The limit on the total size of large replies per turn, which is about half a millisecond of work. */
+/** The limit on the total size of large replies per event-loop turn. It amounts to about 0.5 ms of work. */
 const TURN_BYTES = 512 * 1024;
 
 const TOO_MUCH_UNREAD: RequestRefusal = {
@@ -175,14 +175,15 @@ export class ReadPath {
     }
   }
 
-  /** A refusal such as "compacted" depends on the state, so it needs the same lease check as a result. */
+  /** A refusal such as "compacted" depends on the stored data, so it needs the same leader lease check as a result. */
   #refuse(attempt: Attempt, refusal: RequestRefusal): void {
     if (this.#confirm(attempt)) attempt.read.refused(refusal);
   }
 
   /**
-   * Checks the lease after the read, because the process may have been paused in between (R19). If the lease has expired,
-   * the read is repeated with a majority's confirmation, which does not expire.
+   * Returns true if the read's result may be sent. The leader lease is checked after the read, because the process may
+   * have been paused since the read was permitted (R19). If the lease has expired, the read is repeated after a
+   * majority has confirmed the leader. That confirmation does not expire.
    */
   #confirm(attempt: Attempt): boolean {
     if (attempt.permit.isValid()) return true;
@@ -233,7 +234,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 
   granted(permit: ReadPermit): void {
-    // A read that is retried after its lease expired has already been measured.
+    // Only the first permit is timed. A read gets a second permit if it is retried after the leader lease expired.
     if (this.permit === LASTING_PERMIT) this.#options.timings.read.observe(performance.now() - this.#beganMs);
     this.permit = permit;
     this.#proceed(this);

@@ -18,7 +18,10 @@ export interface ReadSchedulerOptions {
   readonly waitingMax: number;
   /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;
-  /** Returns a count of the node's other requests. While the count grows, the scheduler pauses after each turn. */
+  /**
+   * Returns the number of writes and small reads so far. While it grows, other clients are active, and the scheduler
+   * leaves them time by pausing after each event-loop turn that sent a large reply.
+   */
   readonly otherRequests: () => number;
   /** Called if a read throws. That is a bug, because a read must report its errors to its client. */
   readonly onFailed: (error: unknown) => void;

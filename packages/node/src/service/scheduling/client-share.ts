@@ -4,7 +4,7 @@ import type { Throttled } from "./request-throttle.js";
 
 /** A request of this size takes every node milliseconds to store, so its sender is throttled. */
 const LARGE_BYTES = 128 * 1024;
-/** A client with more requests than this in progress does not count as light. */
+/** A light client is one that is not throttled and has at most this many requests in progress. */
 const LIGHT_REQUESTS_MAX = 64;
 
 /** Starts one client's requests in order, as the client's share of the node allows (C5, C7). */

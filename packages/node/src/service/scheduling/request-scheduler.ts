@@ -4,7 +4,7 @@ import type { Throttled } from "./request-throttle.js";
 /** Every connection may have this many requests and bytes in progress. A connection with more counts as busy. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/** While light clients are active, the busy connections together get only these fractions of the limits. */
+/** While clients that are not busy are active, all busy connections share only these fractions of the limits. */
 const REQUESTS_BESIDE_OTHERS = 1 / 2;
 const BYTES_BESIDE_OTHERS = 1 / 8;
 
@@ -16,8 +16,8 @@ export interface RequestSchedulerLimits {
 }
 
 /**
- * Divides the node's limit on requests in progress equally among the busy connections. A connection is not read beyond
- * its share, so a light client never waits behind a long queue (C5, C7).
+ * Divides the node's limit on requests in progress equally among the busy connections. The node stops reading from a
+ * connection that has used up its share, so a client with few requests never waits behind a long queue (C5, C7).
  */
 export class RequestScheduler {
   readonly throttle = new RequestThrottle();
@@ -63,7 +63,7 @@ export class RequestWindow {
     this.#busyChanged = busyChanged;
   }
 
-  /** An idle connection may start a request of any size, unless it is being throttled. */
+  /** True if another request may start. Having nothing in progress always counts as being within the share. */
   get hasRoom(): boolean {
     return this.#isWithinShare && (!this.#isThrottled || this.#scheduler.throttle.isOpen);
   }
@@ -83,7 +83,7 @@ export class RequestWindow {
     this.#updateBusy();
   }
 
-  /** The caller does not say which requests finished, so each is assumed to have the average size. */
+  /** Records finished requests. Their sizes are not known, so each is assumed to have the average size. */
   ended(requests: number): void {
     const left = this.#requests - requests;
     this.#bytes = left === 0 ? 0 : Math.floor((this.#bytes * left) / this.#requests);

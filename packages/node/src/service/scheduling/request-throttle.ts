@@ -16,8 +16,9 @@ export interface Throttled {
 
 /**
  * Slows down connections that exceed their share (see `RequestScheduler`), but only while other clients are active.
- * Throttled requests run in small batches called slices, each followed by a pause at least as long as the slice. A
- * light client therefore waits for at most one slice, and half of the cluster's capacity stays free (C5, C7).
+ * Throttled requests run in small batches called slices. Each slice is followed by a pause that lasts at least as long
+ * as the slice did, which keeps half of the cluster's capacity free. The other clients wait for at most one slice (C5,
+ * C7).
  */
 export class RequestThrottle {
   readonly #waiting = new Set<Throttled>();
@@ -76,12 +77,16 @@ export class RequestThrottle {
 
   ended(requests: number): void {
     this.#inProgress -= requests;
-    // Requests are not tracked by slice, so at worst the current slice ends slightly early.
+    // The slice ends when only as many requests remain as earlier slices left over. A finished request may really
+    // belong to an earlier slice, in which case the current slice ends slightly early.
     if (this.#inProgress <= this.#leftOver && this.#beganAtMs !== null) this.#endSlice();
     this.#leftOver = Math.min(this.#leftOver, this.#inProgress);
   }
 
-  /** Large requests get a longer pause, because they still load the disk and the store after they are answered. */
+  /**
+   * The length of the pause as a multiple of the slice's duration. It grows with the bytes in the slice, because large
+   * requests still load the disk and the store after they are answered.
+   */
   get #pauseFactor(): number {
     const slices = (SLICE_BYTES - this.#bytes) / SLICE_BYTES;
     return 1 + Math.max(0, slices) + Math.max(0, slices - 1);

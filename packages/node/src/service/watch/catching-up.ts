@@ -8,10 +8,16 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 const EVENTS_PER_TURN = 1_024;
-/** The number of changes matched between two clock checks. One transaction can contain 100,000 changes (C5). */
+/**
+ * Matching changes to watchers checks the clock after this many changes, and yields after MATCHING_TURN_MS. It must
+ * yield because one transaction can contain 100,000 changes (C5).
+ */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
-/** Limits the matches held in memory to 32 MiB. A thousand range watches could otherwise need 800 MiB (C7). */
+/**
+ * The limit on (watcher, change) pairs in memory, at 8 bytes each. Without it, 1,000 range watches that match 100,000
+ * changes would need 800 MB (C7).
+ */
 const MATCHES_MAX = 4 * 1024 * 1024;
 
 export interface CatchingUpOptions {
@@ -84,8 +90,9 @@ export class CatchingUp {
   }
 
   /**
-   * Returns the watcher that is furthest behind. As it advances, it reaches the other watchers, and they then share its
-   * reads. If each watcher were served separately, they might never catch up with new writes.
+   * Returns the watcher that is furthest behind, which `#run` serves in every second round. As that watcher advances,
+   * it reaches the positions of the other watchers, and they then share its reads. If each watcher needed its own
+   * reads, the watchers might never catch up with new writes.
    */
   #furthestBehind(): Watcher | undefined {
     let last: Watcher | undefined;
@@ -99,7 +106,9 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // Even a read at the floor fails if an older version of raftkv has discarded that revision's deletions.
+      // Watchers at or below the compaction floor are cancelled, except that a watcher with `takesFloor` may start at
+      // the floor itself. If the failed read was already such a read at the floor, those watchers are cancelled too.
+      // This happens when an older version of raftkv has compacted away the deletions of the floor revision.
       const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
         if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;
@@ -121,11 +130,12 @@ export class CatchingUp {
     for (const watcher of this.#watchers) {
       if (watcher.revision < from || watcher.revision >= next) continue;
       if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
-      // Range watchers beyond the limit keep their position, and the chunk is read again for them.
+      // A range watcher may match every change, so only `rangesLeft` of them are served, to stay within MATCHES_MAX.
+      // The remaining range watchers keep their position, and the chunk is read again for them.
       if (watcher.keys.kind === "key" || rangesLeft-- > 0) here.add(watcher);
     }
     const wanted = await this.#wantedBy(here, changes);
-    // Watchers may be cancelled during any `await`, so membership is checked again here and below.
+    // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
     for (const watcher of here)
       if (!wanted.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
     let left = 0;

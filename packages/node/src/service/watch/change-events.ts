@@ -50,7 +50,10 @@ export class ChangeEvents {
     this.#keptBytes = 0;
   }
 
-  /** Reads at `revision - 1`, which can still be readable when `previousRevision` is already compacted. */
+  /**
+   * Returns the key's value before the change, or null. The read uses `revision - 1` rather than `previousRevision`,
+   * because `previousRevision` may already be below the compaction floor.
+   */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {

@@ -3,8 +3,9 @@ import type { Watcher } from "./watcher.js";
 const PER_TICK = 500;
 
 /**
- * Sends a progress mark to each watch that requested them and had no event for an interval. The client of a quiet watch
- * can then resume from a revision that has not been compacted (F6).
+ * Periodically sends the current revision (a progress mark) to each watch that asked for marks and has had no event for
+ * an interval. After a reconnect, the client can resume from that revision, rather than from its last event, which may
+ * have been compacted (F6).
  */
 export class ProgressMarks {
   readonly #intervalMs: number;

@@ -25,7 +25,10 @@ export interface WatchSetOptions {
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;
-  /** Keyed by the protocol's watch ID. Watchers get separate IDs, since a cancelled watcher is removed only later. */
+  /**
+   * Keyed by the protocol's watch ID. Each watcher also has an internal ID, because the protocol may reuse its ID
+   * before a cancelled watcher has been removed from `Watches`.
+   */
   readonly #watchers = new Map<number, Watcher>();
   #lastId = 0;
   #closed = false;
@@ -73,7 +76,7 @@ export class WatchSet implements WatchGroup, EventSink {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined) return;
     this.#forget(watchId);
-    // The protocol may cancel during event delivery, when the node's lists of watchers must not change.
+    // The removal is deferred, because this method may run while `Watches` iterates over its watchers to send events.
     queueMicrotask(() => this.#options.watches.cancel(watcher.watchId, this));
   }
 

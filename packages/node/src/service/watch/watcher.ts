@@ -55,7 +55,10 @@ export class Watcher {
   readonly #wantPrevious: boolean;
   readonly #unsentBytesMax: number;
   state: WatcherState = "live";
-  /** The position of the first undelivered change. It is not advanced while the watcher is live. */
+  /**
+   * The position of the first undelivered change: its revision, and its index within that revision. The position is not
+   * advanced while the watcher is live.
+   */
   #revision: number;
   #sub = 0;
   /** The latest revision that the client has received in an event or a progress mark. */

@@ -13,7 +13,10 @@ import { Watcher, keptBytesOf } from "./watcher.js";
 import type { EventForm, EventSink, WatchParameters } from "./watcher.js";
 
 const SLICE_CHANGES = 256;
-/** The limit on live events per batch, because delivery delays later entries. Further events are replayed (C5). */
+/**
+ * The limit on events delivered directly from one applied batch, because delivery delays the next batch. Watchers that
+ * exceed the limit fall behind, and read their remaining events from the store (C5).
+ */
 const EVENTS_PER_BATCH = 4_096;
 
 export type WatchedStore = Pick<Store, "changes" | "get" | "revision" | "onChanges">;
@@ -49,7 +52,7 @@ export class Watches {
   #published = 0;
   /** The last revision delivered to all live watchers. It is below `#published` only during delivery. */
   #delivered = 0;
-  /** The version of the users against which all watches were last authorized. */
+  /** The user table and its change count at the time when the permissions of all watches were last checked. */
   #authorized: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: WatchesOptions) {
@@ -117,9 +120,9 @@ export class Watches {
   }
 
   /**
-   * Publishes everything that has been applied. Called after the store opens, after each batch and after a snapshot is
-   * installed. It also picks up changes that `onChanges` did not report: a snapshot, or a batch that was in progress
-   * when the first watch was opened.
+   * Advances `publishedRevision` to the store's revision. Called after the store opens, after each batch and after a
+   * snapshot is installed. Usually `onChanges` has already reported the changes. It does not report a snapshot, or a
+   * batch that was in progress when the first watch was opened, so live watchers replay those from the store.
    */
   applied(): void {
     const store = this.#options.store();
@@ -204,7 +207,7 @@ export class Watches {
     return watcher;
   }
 
-  /** Subscribes to the store only while there are watches, so that the store need not build changes otherwise. */
+  /** Subscribes to the store's changes only while there are watches, which saves the store from collecting them. */
   #attach(): void {
     const store = this.#options.store();
     if (store !== null) store.onChanges = this.#size > 0 ? this.#changed : null;

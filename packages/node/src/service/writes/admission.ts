@@ -13,10 +13,13 @@ import { CalendarGate } from "./calendar-gate.js";
 import { FormatGate } from "./format-gate.js";
 import { growsStore } from "./grows-store.js";
 
-/** A write holds a permit for its bytes until it is answered. The node that received the write issues it (C2). */
+/**
+ * A write holds a permit, which reserves its size in the budget of in-flight bytes, until it is answered. The permit
+ * comes from the node that received the write from the client (C2).
+ */
 type PermitHolder = ClientProposal | WriteCall;
 
-/** The queue may hold the in-flight limit plus this many bytes, so that even a small budget has a useful queue. */
+/** Writes that wait for a permit may total `limitBytes` plus this, so that even a small limit has a useful queue. */
 const WAITING_BYTES = 16 * 1024 * 1024;
 
 export interface WriteAdmissionOptions {
@@ -31,7 +34,7 @@ export interface WriteAdmissionOptions {
 /** The free disk space, as write admission sees it (W12). */
 export interface WriteSpace {
   readonly admits: boolean;
-  /** True while the reserve still has room for writes that do not grow the store. */
+  /** True while the disk, even if it counts as full, still has room for writes that do not grow the store. */
   readonly takesEntries: boolean;
   readonly freeBytes: number;
   readonly neededBytes: number;
@@ -39,8 +42,9 @@ export interface WriteSpace {
 }
 
 /**
- * Admits each client write once, on the leader. A write waits for the log format (F10) and the cluster's time (F11),
- * and is refused if the disk is full (W12). Reads and replicated entries bypass admission.
+ * Decides on the leader whether a client's write may enter the log. The write waits until all members support its log
+ * format (F10) and, if it needs a timestamp, until the leader knows the cluster's time (F11). It is refused if the disk
+ * is full (W12). Reads and replicated entries bypass admission.
  */
 export class WriteAdmission {
   readonly budget: ByteBudget<PermitHolder>;

@@ -7,7 +7,7 @@ import { entryBytes } from "../../group/writes/entry-bodies.js";
 import { overloaded } from "../../base/refusals.js";
 import type { ServingGroup } from "../../group/serving.js";
 
-/** Queued writes hold no permit yet, so they need their own size limit (C2). */
+/** The limit on the queued writes' total size. They do not count against the node's write budget yet (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
@@ -58,7 +58,7 @@ export class CalendarGate {
     }
   }
 
-  /** The gate is open on a non-leader, so that admission can refuse the write with a leader hint. */
+  /** Returns true if writes need not wait. A non-leader lets writes pass, and a later step redirects them. */
   #isOpen(): boolean {
     const group = this.#serving()?.group;
     return group === undefined || !group.leads || !group.hasData || group.time.isSettled;
@@ -74,7 +74,7 @@ export class CalendarGate {
   }
 }
 
-/** Renewals never queue, because a wall-clock problem must not cause a lease to expire (F5). */
+/** Keep-alives skip the queue, because waiting for the cluster's time must not cause a lease to expire (F5). */
 function isRenewal({ kind }: Command): boolean {
   return kind === "leaseKeepAlive" || kind === "sessionKeepAlive";
 }

@@ -6,9 +6,9 @@ import { overloaded, unavailable } from "../../base/refusals.js";
 import { readableData } from "../../group/serving.js";
 import type { ServingGroup } from "../../group/serving.js";
 
-/** The members of a new cluster report their log formats within this time, even on a busy machine. */
+/** How long a write waits for all members to report their log formats. This suffices even on a busy machine. */
 const WAIT_MS_MAX = 4_000;
-/** Queued writes hold no permit yet, so they need their own size limit (C2). */
+/** The limit on the queued writes' total size. They do not count against the node's write budget yet (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 const NOT_UPGRADED: RequestRefusal = {
@@ -22,8 +22,9 @@ interface Waiting {
 }
 
 /**
- * Keeps a command out of the log if some member might not understand it (F10). A new cluster raises its log format
- * shortly after it starts, so such a command is queued for a while before it is refused.
+ * Keeps a command out of the log if some member might not understand it (F10). Such a command needs a newer log format
+ * than the one in effect. A new cluster raises its format shortly after it starts, so the command is queued for a while
+ * before it is refused.
  */
 export class FormatGate {
   readonly #serving: () => ServingGroup | null;
@@ -45,7 +46,7 @@ export class FormatGate {
       proposal.refused(overloaded("too many writes wait for the log's format"));
     else {
       const nowMs = performance.now();
-      // The refusal must reach the client before its deadline.
+      // The write waits for at most 80% of its remaining time, so that a refusal reaches the client in time.
       const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
       this.#waiting.push({ proposal, untilMs });
       this.#waitingBytes += proposal.bytes;
@@ -62,7 +63,7 @@ export class FormatGate {
     const serving = this.#serving();
     const data = readableData(serving);
     this.#isOpen = data !== null && data.machine.settings.logFormat >= STREAMS_FORMAT;
-    // On a non-leader the writes pass, so that admission can refuse them with a leader hint.
+    // A non-leader lets the writes pass, and a later step redirects them to the leader.
     if (this.#isOpen || serving?.group.leads === false)
       for (const { proposal } of this.#take(() => true)) this.#admit(proposal);
     else if (data === null) this.#refuse(() => true, unavailable("this node has no data to write to"));
