@@ -77,7 +77,7 @@ export class Node implements RunningNode {
         if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
       onConnectionLost: (peer) => {
-        // The lost peer may be the leader, so resume ticking in order to start an election promptly.
+        // An idle node ticks rarely. The lost peer may be the leader, so tick again to start an election promptly.
         if (this.#serving?.group.leads === false) this.#ticker?.wake();
         this.#serving?.group.happened({ kind: "connectionLost", peer });
       },
@@ -157,7 +157,7 @@ export class Node implements RunningNode {
     await this.#space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
     if (quarantine !== null) {
-      // A quarantined node answers status requests, but does not connect to its peers.
+      // A node whose replica has diverged answers status requests, but does not connect to its peers.
       this.#stopServing(quarantine);
       await this.#frontend.listen();
       return;
@@ -233,10 +233,12 @@ export class Node implements RunningNode {
     };
   }
 
-  /** Opens the group once every member knows every other. From then on this node may vote and store entries (R25). */
+  /**
+   * Opens the Raft group once all members know each other's IDs. Only then may this node vote and store entries (R25).
+   */
   #formed(): void {
-    // A peer's hello can complete the cluster during `listen`, which then calls this method a second time. It can also
-    // complete the cluster during shutdown, in which case the node joins at its next start.
+    // This method can run twice if a peer's hello completes the cluster's formation during `listen`. If the formation
+    // completes during shutdown, the node opens the group at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
     this.#transport.formed();
     this.#logger.info({ clusterId: this.#formation.record.clusterId }, "the cluster has formed");
@@ -371,7 +373,7 @@ export class Node implements RunningNode {
       const { address } = this.#frontend;
       await address.drain(() => !hasFailed());
       await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
-      // The JSON gateway may have received calls over new connections in the meantime.
+      // Drain again, because the JSON gateway may have received calls over new connections during `leave`.
       address.stopListening();
       await address.drain(() => !hasFailed());
       takeNoMore();

@@ -67,7 +67,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
 }
 
 /**
- * Writes a marker file to each disk mounted for the data directory, so that a later start can detect a missing mount.
+ * Writes a marker next to each mount point above the data, so that a later start can detect a missing mount.
  * Returns warnings about the data directory.
  */
 function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {

@@ -1,6 +1,9 @@
 /** Describes proto3 messages as tables from which TypeScript infers their types. The field names are etcd's. */
 
-/** An exact 64-bit integer. It is decoded as a number if safe and as a bigint otherwise, so `===` and `Map` work. */
+/**
+ * An exact 64-bit integer. It is a number if it is a safe integer, and a bigint otherwise. Each value thus has one
+ * representation, so IDs can be compared with `===` and used as `Map` keys.
+ */
 export type Id = number | bigint;
 
 /** A message already encoded by `encode`. It can be used wherever a message of its type is expected. */

@@ -13,8 +13,8 @@ export interface Authenticator {
   /** Returns the connection's login: the common name of its verified certificate, or anonymous. Cached per socket. */
   ofSocket(socket: Socket): Login;
   /**
-   * Returns the login for a token, or null if the token is invalid. A token is a ticket whose lifetime on this member
-   * restarts with each use. `base` is the connection's login.
+   * Returns the login for a token of etcd's API, or null if the token is invalid. A token is a signed ticket (see
+   * tickets.ts) whose lifetime on this member restarts with each use. `base` is the connection's login.
    */
   ofToken(base: Login, token: string): Login | null | Promise<Login | null>;
   /** Like `ofToken`, but for a ticket, whose expiry time is fixed. */
@@ -32,9 +32,10 @@ export interface Authenticator {
   /** Authorizes the login against this member's state. Logs and returns the denial, or returns null. */
   refusalOf(login: Login, need: AccessLevel): RequestRefusal | null;
   /**
-   * Waits until this member has applied every write that was acknowledged before the call, then resolves with null. It
-   * does not wait if no leader is known. After one second it gives up and resolves with a retryable refusal. The caller
-   * should then send that refusal instead of a denial, because clients treat a denial as final.
+   * Waits until this member has applied every write that was acknowledged before the call, then resolves with null.
+   * Call it before denying a request, because this member's permissions may be outdated. It does not wait if no leader
+   * is known. After one second it gives up and resolves with a retryable refusal. Send that refusal instead of the
+   * denial, because clients treat a denial as final.
    */
   catchUp(): Promise<RequestRefusal | null>;
 }

@@ -47,7 +47,7 @@ export class Authority implements Authenticator {
   readonly #ofSocket = new WeakMap<Socket, Login>();
   /** The start time of the latest completed catch-up, and whether a leader confirmed it. */
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
-  /** False until the first confirmed catch-up. Before that, the node may know only the users of its checkpoint. */
+  /** False until a leader first confirms that this node has caught up. Until then, its users may be outdated. */
   #wasCurrent = false;
   #tryAtMs = 0;
 
@@ -99,7 +99,10 @@ export class Authority implements Authenticator {
     return login instanceof Promise ? login.then(remember) : remember(login);
   }
 
-  /** Checks a ticket without waiting. Returns null if the node is behind, which makes the client log in instead. */
+  /**
+   * Checks a ticket without waiting. Returns null if the ticket is invalid or this node has not caught up since it
+   * started. The client then sends a login request instead.
+   */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
     return this.#wasCurrent ? this.#checked(base, ticket) : null;
   }
@@ -224,7 +227,8 @@ export class Authority implements Authenticator {
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
     if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
-    // Catch up now, while there is a leader. Otherwise the first ticket check might have to wait out a failover.
+    // Tickets are checked only after a first catch-up with the leader. Do that in advance, because the leader may be
+    // gone by the time the first ticket arrives.
     this.#tryAtMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }

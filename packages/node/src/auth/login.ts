@@ -32,7 +32,10 @@ export class Login {
 
 export const ANONYMOUS = new Login("", 0);
 
-/** The node's own login. It is anonymous until a user exists, so that older members can read the entries it writes. */
+/**
+ * The login for the node's own writes. It is anonymous until the first user has been created, because members that run
+ * an older version cannot read a log entry that names a user.
+ */
 export class OwnLogin extends Login {
   constructor() {
     super("", 0);

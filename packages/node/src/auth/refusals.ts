@@ -42,7 +42,7 @@ export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   if (fact === "root") return NOT_ROOT;
   const what =
     key === undefined ? `write all keys of the lease ${facts[fact]}` : `${LACKS[fact]} ${quoted(key)}`;
-  // A permission on the stream's exact name is a common mistake: it covers none of the stream's records.
+  // A common mistake is to grant a permission on the stream's exact name, which covers none of its records.
   const hint = fact.endsWith("Stream") ? ", which needs a permission on a prefix of its name" : "";
   return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }

@@ -9,9 +9,10 @@ const MAY_BE_ON = unavailable(
 );
 
 /**
- * Authorizes a snapshot request again once the snapshot is open, because permissions may have changed meanwhile (A2). A
- * member that may have missed `auth enable` serves snapshots only to root, because even an old snapshot contains the
- * keys that sign tickets (A6).
+ * Authorizes a snapshot request again once the snapshot is open, because permissions may have changed meanwhile (A2).
+ * With authentication off, anybody may get a snapshot. But if users exist and no leader confirms that authentication is
+ * still off, only root may. This member could have missed `auth enable`, and even an old snapshot contains the secret
+ * keys that sign login tickets (A6).
  */
 export async function snapshotRefusal(
   authority: Authority,

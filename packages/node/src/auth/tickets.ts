@@ -1,5 +1,5 @@
-// A ticket is a user number and an expiry time, signed with the user's key. The key is replicated, so every member
-// accepts the ticket (A5).
+// A ticket lets a client log in again without its password. It is a user number and an expiry time, signed with the
+// user's secret key. The key is replicated, so every member accepts the ticket (A5).
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { User, UsersView } from "@raftkv/fsm";
 
@@ -38,7 +38,10 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/** Signing the cluster ID keeps out the tickets of a cluster restored from our backup, which has the same keys. */
+/**
+ * The signature covers the cluster ID. A cluster restored from a backup has the same keys as the original, and neither
+ * must accept the other's tickets.
+ */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

@@ -1,4 +1,7 @@
-/** Matches everything from the first quoted or hex key in a report to the last, since keys can contain quotes. */
+/**
+ * An error report shows a stored key in quotes or in hex. This matches from the first such key to the end of the last,
+ * because a key may itself contain quotes.
+ */
 const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 
 /** Removes the keys from an error report, for clients that may lack permission to read them (A3). */

@@ -66,7 +66,8 @@ async function answer(
       const failure = failureOf(options);
       const added = protocols.health(url.searchParams);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
-      // Report a healing node as alive. If a liveness probe restarted it, the snapshot transfer would start over.
+      // A node that is replacing its damaged store with a snapshot counts as alive. If a liveness probe restarted the
+      // node, the snapshot transfer would start over.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
       else json(response, 200, { status: "ok", ...added });
       return;
@@ -162,7 +163,7 @@ async function checkpoint(
   else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
 }
 
-/** Asks the leader to resume expiry after a restore. The caller repeats the request until `expiryHeld` is false. */
+/** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */
 function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, response: ServerResponse): void {
   if (rejectsBrowser(request, response)) return;
   const group = options.serving()?.group;

@@ -7,7 +7,10 @@ const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
 const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
   wire === null ? [] : [{ code, wire }],
 );
-/** On the wire, a denial is INVALID_ARGUMENT plus a marker. Denials get their own counters, after the error codes. */
+/**
+ * These two errors have no wire code of their own: they are sent as INVALID_ARGUMENT plus a marker. To count them
+ * separately, each is assigned an unused number above the real wire codes.
+ */
 const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, at) => ({
   code,
   wire: Math.max(...NUMBERED.map(({ wire }) => wire)) + 1 + at,

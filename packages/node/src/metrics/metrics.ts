@@ -57,7 +57,7 @@ export interface MetricsSource {
 }
 
 export interface NodeMetrics {
-  /** The registry is built on first use, because the process's collectors wake it a hundred times a second. */
+  /** Built on first use, because prom-client's default collectors wake the process a hundred times a second. */
   readonly registry: Registry;
   /** Reports the current leader, or null if none is known. */
   readonly leaderSeen: (name: string | null) => void;
@@ -71,7 +71,7 @@ function processMetrics(): Registry {
     ofProcess = new Registry();
     const { system, user } = process.cpuUsage();
     collectDefaultMetrics({ register: ofProcess });
-    // prom-client counts CPU time only from this moment on.
+    // prom-client counts CPU time only from this moment on, so the time used earlier is added to its counters.
     const earlierMicros = { cpu: system + user, cpu_system: system, cpu_user: user };
     for (const [name, micros] of Object.entries(earlierMicros))
       (ofProcess.getSingleMetric(`process_${name}_seconds_total`) as Counter).inc(micros / 1e6);
@@ -117,7 +117,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   raftGauge("raftkv_raft_term", "Current term", (group) => group.status.currentTerm);
   raftGauge("raftkv_raft_is_leader", "1 while this node leads", (group) => (group.leads ? 1 : 0));
   raftGauge("raftkv_raft_has_leader", "1 while this node knows of a leader", (group) =>
-    // A leader that was halted for a diverged replica still reports itself as the leader. Count that as no leader.
+    // A leader that halted because its replica diverged still names itself in `group.leader`. Report no leader then.
     group.leader === null || (group.leader.name === source.node && !group.leads) ? 0 : 1,
   );
   raftGauge("raftkv_raft_commit_index", "Last committed index", (group) => group.status.commitIndex);

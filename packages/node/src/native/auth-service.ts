@@ -94,14 +94,15 @@ export class AuthService {
     };
     if (now === null || need === "anybody") serve();
     else if (!now.group.leads) {
-      // Reject the request here. If it were queued, it could run unchecked once this node became the leader.
+      // A follower may have outdated permissions, so it redirects the client unless authentication is off. If it called
+      // `serve`, the request could be queued and run unauthorized once this node became the leader.
       if (authority.users()?.enabled === false) serve();
       else requester.refused(requestId, notLeader(now.group.leader));
     } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();
-    // A witness does not know the users.
+    // A witness stores no users, so it cannot authorize the request even as the leader.
     else if (!now.group.hasData) requester.refused(requestId, rejected("witness", null));
     else {
-      // A new leader may not have applied the last changes of its predecessor yet.
+      // A new leader may not have applied the latest permission changes yet, so it waits for a read index first.
       const refused = (): void => requester.refused(requestId, notLeader(now.group.leader));
       now.group.read({ expiresAtMs: expiryOf(deadlineMs, this.#options), granted: authorize, refused });
     }

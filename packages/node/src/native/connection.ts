@@ -43,9 +43,9 @@ const WHY_BYTES_MAX = 123;
 const TOO_MANY_PINGS = "it sent too many pings";
 /** Once this many reply bytes are buffered, they are sent without waiting for the end of the event-loop turn. */
 const FLUSH_BYTES = 1024 * 1024;
-/** Frames above this average size are written separately, because joining them would cost more than it saves. */
+/** Buffered frames are joined into one socket write, unless their average size makes copying too expensive. */
 const JOINED_BYTES_MAX = 8 * 1024;
-/** Every client may leave this many bytes unread, even when the node's total is over its limit. */
+/** A client with at most this many bytes of unread replies is not penalized when all clients have too many. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionHost {
@@ -144,7 +144,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     });
   }
 
-  /** Sends this turn's replies, and starts the queued requests that now fit the client's window. */
+  /** Sends this event-loop turn's replies, and starts the queued requests for which there is now room. */
   turnEnded(): void {
     this.#isTurnEndWanted = false;
     this.flush();
@@ -182,7 +182,10 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#closed;
   }
 
-  /** True at half the limit of unread bytes, so that backpressure starts before the client is disconnected. */
+  /**
+   * True if the client is reading its replies too slowly, so that its reads are refused. This starts at half of
+   * `limits.unreadBytes`, because at the full limit the client is disconnected.
+   */
   get isBehind(): boolean {
     const unsent = this.unsentBytes;
     return (

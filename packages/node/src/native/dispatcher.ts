@@ -107,8 +107,8 @@ export class NativeDispatcher {
         );
         return;
       case Op.txn:
-        // In a session, even a read-only transaction goes through the log, because a later write may name it as its
-        // predecessor (F3).
+        // A read-only transaction is normally served as a read. In a session it goes through the log, because a later
+        // write may name the transaction as its `predecessor`, the request that must be applied first (F3).
         if (session === null && request.predecessor === 0 && isReadOnly(request))
           this.#reads.serve(request, requester);
         else this.#write(request, session, requester);

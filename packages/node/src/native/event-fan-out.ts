@@ -19,9 +19,12 @@ export class EventFanOut {
   /** Whether the client accepts frames that are addressed to several watches. */
   isShared = false;
   #deliveries: Delivery[] = [];
-  /** The latest delivery that begins with each event. */
+  /** Maps an event to the latest delivery that begins with that event. */
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /** The index of each watch's latest delivery. Adding a watch to an earlier delivery would reorder events (F6). */
+  /**
+   * The index of each watch's latest delivery. A watch may join only a later delivery, or its events would be reordered
+   * (F6).
+   */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 

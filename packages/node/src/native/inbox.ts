@@ -107,7 +107,7 @@ export class Inbox {
     this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    // A frame's writes are all answered together, so no request outlives the others if the frame has only writes.
+    // A frame that holds only writes is not pinned, because its writes are all answered at the same time.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
     this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };

@@ -81,7 +81,8 @@ export class KeepAlive {
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
     if (silentMs * 2 < silenceMs) return null;
-    // On a slow link a ping would queue behind earlier data, so progress in sending counts as a sign of life.
+    // No ping is sent while the client is still receiving earlier data. That progress shows that the client is alive,
+    // and on a slow link a ping would queue behind the data.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;
     else {
       this.#unansweredPings += 1;

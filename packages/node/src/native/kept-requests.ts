@@ -4,14 +4,17 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { overloaded } from "../base/refusals.js";
 import type { KeptAccount } from "../pace/kept-bytes.js";
 
-/** Returns true for high-volume writes, whose memory is tracked by the write budget instead (C2). */
+/** Returns true for the common writes. Their memory counts against the write budget, not `KeptRequests` (C2). */
 export function isBulkWrite(request: ClientRequest): boolean {
   const { op } = request;
   if (op === Op.txn) return !isReadOnly(request);
   return op === Op.put || op === Op.append || op === Op.delete || op === Op.increment;
 }
 
-/** Copies a client's requests out of large frames, and accounts for their memory until they are answered (C7). */
+/**
+ * Copies a request's buffers, so that a slow request does not keep its whole frame in memory. The copies are charged to
+ * the client's memory account until the request is answered (C7).
+ */
 export class KeptRequests {
   readonly #account: KeptAccount;
   /** The sizes of the kept requests. A client may use the same id for several requests. */

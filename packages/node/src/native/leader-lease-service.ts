@@ -60,7 +60,10 @@ function show(
     });
 }
 
-/** Derives the lease from this leader's election timeout. Members with a shorter timeout still honor it (R19). */
+/**
+ * Derives the lease settings from this leader's election timeout. A member with a shorter election timeout still honors
+ * the full lease (R19).
+ */
 function leaseOf(
   { electionTimeoutMs, heartbeatMs }: Pace,
   marginPercent: number,

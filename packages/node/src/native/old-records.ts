@@ -11,7 +11,10 @@ const SECONDS_LIKELY_BELOW = 1e11;
 /** A connection gets one warning per stream, for at most this many streams. */
 const WARNINGS_MAX = 100;
 
-/** Warns about appended records that are past retention. They are accepted, as they may be a backfill. */
+/**
+ * Warns a client that appends records which are older than their stream's retention period and will be trimmed at once.
+ * Such an append is still accepted, because it may be part of a backfill.
+ */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
   readonly #warned = new WeakMap<Requester, Set<number>>();
@@ -43,7 +46,7 @@ export class OldRecords {
     const data = readableData(this.#serving());
     const stream = data?.machine.streams.info(name) ?? null;
     if (data === null || stream === null || stream.keepMs === 0 || timestampMs === null) return;
-    // A stream's timestamps never decrease, so a record is stored with at least the stream's first timestamp.
+    // Timestamps in a stream never decrease, so the stored timestamp is at least that of the stream's first record.
     if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
     const warned = this.#warned.get(requester) ?? new Set();
     if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;

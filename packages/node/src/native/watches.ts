@@ -41,9 +41,10 @@ export class NativeWatches {
   }
 
   /**
-   * Opens or cancels a watch, after a wait in two cases. A lagging member catches up before it denies a watch, because
-   * clients treat a denial as final. A restarted member replays its log before it opens a watch at the current
-   * revision. The connection's later watch requests wait as well, so that they stay in order.
+   * Opens or cancels a watch. The request waits in two cases. If the watch would be denied, this member first catches
+   * up with the leader, because its permissions may be outdated and clients treat a denial as final. If the watch
+   * starts at the current revision, a restarted member first replays its log. The connection's later watch requests
+   * wait as well, so that they stay in order.
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
     const { authority, onFailed, watches } = this.#options;

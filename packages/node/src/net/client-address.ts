@@ -149,7 +149,7 @@ export class ClientAddress implements Entrance {
     return true;
   }
 
-  /** A stopping node rejects new gRPC clients, but still serves probes and proxies while it listens. */
+  /** A stopping node rejects new gRPC clients. It still admits health probes and proxies, which also offer HTTP/1.1. */
   admitHttp2(socket: Socket): boolean {
     return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
   }
@@ -239,9 +239,9 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * Chooses among the ALPN protocols that a client offers. As in etcd, HTTP/2 is preferred, because gRPC proxies offer
-   * both versions. Health probes also offer both. Once the client limit is reached, HTTP/1.1 is chosen so that probes
-   * still work: a page request over HTTP/1.1 does not count toward the limit.
+   * Chooses among the ALPN protocols that a client offers. As in etcd, HTTP/2 is preferred, because a gRPC proxy offers
+   * both versions but needs HTTP/2. Health probes also offer both. Once the client limit is reached, HTTP/1.1 is chosen
+   * so that probes still work: a page request over HTTP/1.1 does not count toward the limit.
    */
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
     const hasHttp2 = offered.includes("h2");

@@ -75,7 +75,7 @@ export class ConnectionGate {
   /** The number of unanswered requests on each connection, including requests that are being rejected. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
-  /** The latest protocol call on each connection. */
+  /** The latest HTTP/1.1 request on each connection that a protocol handles, such as a JSON gateway call. */
   readonly #calls = new WeakMap<Duplex, IncomingMessage>();
   #entrance: Entrance | null = null;
   #requests = 0;
@@ -176,9 +176,10 @@ export class ConnectionGate {
       socket.once("close", () => clearTimeout(timer));
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
-      // The client limit was reached during the handshake. When the client retries, it will be given HTTP/1.1.
+      // This client also offered HTTP/1.1, but the client limit was reached after HTTP/2 had been chosen. Ask it to
+      // retry. Its next connection will use HTTP/1.1, where page requests do not count toward the limit.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
-      // Close the connection so that a gRPC client tries another node. After an error response it would stay here.
+      // A gRPC client tries another node if the connection closes, but would stay on this node after an error response.
       else socket.destroy();
       return;
     }
@@ -223,7 +224,7 @@ export class ConnectionGate {
     else refuseUpgrade(socket, `HTTP/1.1 403 ${refusal}\r\nconnection: close\r\n\r\n`);
   }
 
-  /** Rejects browsers, or any web page could connect with the user's network access and certificate. */
+  /** Rejects upgrades from browsers. Otherwise any web page could use its visitor's network access and certificate. */
   #browserRefusal({ headers, socket }: IncomingMessage): string | null {
     if (headers.origin === undefined) return null;
     const { lines, onTurnedAway } = this.#options;
@@ -268,13 +269,13 @@ export class ConnectionGate {
     activity.requests -= 1;
     if (activity.requests > 0) return;
     this.#active.delete(socket);
-    // An HTTP/2 connection still counts as a client between page requests.
+    // An idle HTTP/1.1 connection counts as waiting again. An HTTP/2 connection keeps counting as a client.
     if (!socket.destroyed && !this.#withoutHttp.has(socket)) this.#waiting.add(socket);
   }
 
   #left(socket: Socket): void {
     this.#waiting.delete(socket);
-    // When a socket with pipelined requests closes, Node.js notifies only the first response.
+    // The socket's requests are subtracted here, because Node.js emits "close" only on the first pipelined response.
     this.#requests -= this.#active.get(socket)?.requests ?? 0;
     this.#active.delete(socket);
   }
@@ -317,7 +318,8 @@ export class ConnectionGate {
   #clientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
     const isInCall = this.#calls.get(socket)?.complete === false;
-    // A call's body may be an endless stream. The protocol has its own timeout for incomplete messages.
+    // The request timeout does not apply to a protocol call, whose body may be an endless stream. The protocol has its
+    // own timeout for incomplete messages.
     if (isInCall && error.code === TIMED_OUT) return;
     const remote = remoteOf(socket as Socket);
     const failure = handshakeFailure(error);

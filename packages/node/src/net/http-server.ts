@@ -16,9 +16,10 @@ class Request extends IncomingMessage {
   declare private offered: boolean | null;
 
   get upgrade(): boolean {
-    // Once the socket is closed, claim an upgrade. Nothing else stops Node.js from parsing pipelined requests (C5).
+    // After the socket has been closed, the request is reported as an upgrade. That is the only way to stop Node.js
+    // from parsing the pipelined requests that it has already read (C5).
     if (this.socket.destroyed) return true;
-    // A CONNECT request is an upgrade too, but has no `upgrade` header.
+    // The default covers CONNECT, which Node.js also treats as an upgrade although it has no `upgrade` header.
     const { upgrade = "websocket" } = this.headers;
     return this.offered === true && upgrade.toLowerCase() === "websocket";
   }

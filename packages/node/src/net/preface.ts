@@ -30,7 +30,8 @@ export function divertHttp2(server: Server, options: PrefaceOptions): void {
 }
 
 function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => void): void {
-  // A client that negotiated HTTP/2 would not understand an HTTP/1.1 error, even if its preface is wrong.
+  // A client that negotiated HTTP/2 through ALPN goes to `onHttp2` even if its preface is wrong, because it would not
+  // understand an HTTP/1.1 error.
   const isAgreed = socket instanceof TLSSocket && socket.alpnProtocol === "h2";
   let head: Buffer | null = null;
   const destroy = (): void => void socket.destroy();
@@ -56,7 +57,8 @@ function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => v
     stop();
     options.onLate(socket);
   };
-  // Timers run before sockets are read, so after a stall the second timer gives pending bytes a chance to arrive.
+  // If this process was stalled, the timer can fire although the bytes have arrived, because Node.js runs timers before
+  // it reads sockets. The extra 1 ms timer lets those bytes be read first.
   let timer = setTimeout(() => (timer = setTimeout(late, 1)), options.withinMs);
   socket.on("data", look).on("end", destroy).on("error", destroy).on("close", stop);
 }

@@ -7,7 +7,8 @@ import type { Duplex } from "node:stream";
  * bypass the limits that depend on byte counts (C7).
  */
 export function hasBody({ headers, socket }: IncomingMessage, handedOver: Duplex): boolean {
-  // Node.js truncates a very long header list but still acts on all of it, so the headers alone are not reliable.
+  // A wrapper stream proves that there is a body. The headers may not show it, because Node.js omits the end of a very
+  // long header list from `headers`.
   if (handedOver !== socket) return true;
   return headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) !== 0;
 }

@@ -1,6 +1,9 @@
 import { pauseAfterTurn } from "../pace/pause.js";
 
-/** Heavy senders are paused after this many bytes in one event-loop turn (about half a millisecond of work). */
+/**
+ * Once all sockets together have delivered this many bytes in one event-loop turn (about half a millisecond of work),
+ * the heavy senders are paused.
+ */
 const TURN_BYTES = 512 * 1024;
 /** A socket that delivers at most this many bytes in a turn is never paused. */
 const SMALL_BYTES = 32 * 1024;

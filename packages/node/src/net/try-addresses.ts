@@ -16,8 +16,9 @@ export async function tryAddress(address: HostPort): Promise<void> {
 }
 
 /**
- * Checks both addresses before the log is opened. Opening the log is expensive and starts a new segment. If an address
- * is unavailable, a supervisor may restart the node every few seconds for days.
+ * Checks that both addresses can be bound, before the log is opened. If an address is unavailable, a supervisor may
+ * restart the node every few seconds for days. Without this check, each of those attempts would open the log, which is
+ * expensive and creates a new segment file.
  * @throws {ListenError} if an address cannot be bound.
  * @throws {WalLockedError} if the ports are taken because this node is already running.
  */

@@ -16,9 +16,10 @@ class Branch<Item> {
 }
 
 /**
- * A round-robin queue with three levels: client address, then suspect or not, then user name. A client that guesses
- * passwords can delay a login from another address by only one check. It can delay a login from its own address by
- * about one check for each connection that it opens (A7).
+ * A queue of password checks that is served round-robin at three levels: among client addresses, then between an
+ * address's suspect and other logins, then among user names. A client that guesses passwords can delay a login from
+ * another address by only one check. It can delay a login from its own address by about one check for each connection
+ * that it opens (A7).
  */
 export class FairQueue<Item extends Queued> {
   readonly #sizeMax: number;

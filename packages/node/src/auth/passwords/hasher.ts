@@ -1,6 +1,9 @@
 import { Worker } from "node:worker_threads";
 
-/** Hashes passwords in a worker thread, because Node's async `scrypt` would compete with the log's syncs (A7). */
+/**
+ * Hashes passwords in a worker thread. Node's async `scrypt` would use libuv's thread pool, and could delay the
+ * write-ahead log's fsync calls there (A7).
+ */
 export class Hasher {
   readonly #priority: "normal" | "yielding";
   #worker: Worker | null = null;

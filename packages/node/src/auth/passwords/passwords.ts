@@ -57,16 +57,20 @@ interface Job extends PasswordRequest {
 export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
-  /** A thread cannot raise its priority again, so low-priority hashing has a separate worker. */
+  /**
+   * A second hasher, which runs at low priority. One worker cannot do both jobs, because a thread that has lowered its
+   * priority cannot raise it again.
+   */
   readonly #yielding: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
    * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. The
-   * cache is checked only when a login reaches the front of the queue. Checking earlier would bypass the rate limit.
+   * cache is checked only when a login reaches the front of the queue. Otherwise an attacker could test guesses against
+   * the cache without waiting in the queue.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
   readonly #hadWrongPassword = new WeakSet<object>();
-  /** Connections that currently have a login queued as non-suspect. */
+  /** The connections that have a non-suspect login in the queue. Their further logins are queued as suspect. */
   readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
   readonly #costliest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
@@ -146,7 +150,10 @@ export class Passwords {
     return null;
   }
 
-  /** The password is HMAC's message here, not its key as in scrypt, so trailing zero bytes are significant. */
+  /**
+   * Returns the digest for `#proven`. The password is the HMAC message, because an HMAC key would be padded with zero
+   * bytes, which would give "pw" and "pw\0" the same digest.
+   */
   #digestOf(password: Uint8Array): Buffer {
     return createHmac("sha256", this.#digestKey).update(password).digest();
   }
@@ -159,8 +166,8 @@ export class Passwords {
   }
 
   /**
-   * Returns the most expensive stored hash. Every failed login is padded to the duration of that hash. Otherwise the
-   * response time would reveal the existence of users whose hashes have a different cost (A7).
+   * Returns the stored hash that takes longest to compute. Every failed login is made to take that long. Otherwise an
+   * attacker could tell from the response time that a user with a cheaper or costlier hash exists (A7).
    */
   #standIn(users: UsersView): string {
     const known = this.#costliest.get(users);

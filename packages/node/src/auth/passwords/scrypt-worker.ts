@@ -2,7 +2,8 @@ import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { hashWith } from "./scrypt.js";
 
-// On Linux the nice value is per thread (setpriority(2), BUGS). On other systems it would slow the whole node.
+// The priority is lowered only on Linux, where it applies per thread (setpriority(2), BUGS). On other systems the call
+// would slow down the whole process.
 const { PRIORITY_BELOW_NORMAL } = constants.priority;
 try {
   if (workerData === "yielding" && process.platform === "linux" && getPriority() < PRIORITY_BELOW_NORMAL)

@@ -22,7 +22,10 @@ export function isEmptyPassword(password: Uint8Array): boolean {
   return password.every((byte) => byte === 0);
 }
 
-/** Returns a setting: hash parameters and a new salt. From cost 15 up, `p` follows OWASP's recommendation. */
+/**
+ * Returns a setting, which is a hash string without the KEY part: the parameters and a new salt. `cost` is log2 of
+ * scrypt's N. For a cost of 15 or more, `p` follows OWASP's recommendation.
+ */
 export function newSetting(cost: number): string {
   const p = cost <= 15 ? 3 : cost === 16 ? 2 : 1;
   return format({ ln: cost, r: 8, p, salt: randomBytes(RANDOM_BYTES + 1) });
@@ -48,7 +51,10 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/** Returns a setting that takes as long to hash as `costly` minus `cheap`, or null if the difference is negligible. */
+/**
+ * Returns a setting whose hashing time is the time of `costly` minus the time of `cheap`. Returns null if that
+ * difference is negligible.
+ */
 export function settingForDifference(costly: string, cheap: string): string | null {
   const setting = parse(costly);
   const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(costly)));

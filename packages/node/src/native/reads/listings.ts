@@ -58,7 +58,8 @@ async function expiryPage(
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
   let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
-  // The next page's cursor reveals a key, so keep scanning until there is one more key that the user may read (A3).
+  // The cursor contains the first key of the next page, so the user must be allowed to read that key too. The scan
+  // therefore continues until it has found one readable key more than fits in a page (A3).
   while (from !== undefined && keys.length <= PAGE_MAX) {
     if (!context.isWanted()) return TOO_LATE;
     // Each iteration reads a newer state, so it looks up the permissions again (A2).

@@ -88,7 +88,7 @@ export class Reads {
   ): Answer | Promise<Answer> {
     const { group, machine } = data;
     const { requestId } = request;
-    // Log time advances only at the leader, so only the leader knows how long a lease or key has left (F5).
+    // Only the leader runs the clock by which leases and keys expire, so only it knows their remaining time (F5).
     const needsLeader =
       request.op === Op.leaseList || request.op === Op.leaseTimeToLive || request.op === Op.expiryList;
     if (needsLeader && !group.leads) return notLeader(group.leader);
@@ -123,7 +123,7 @@ export class Reads {
     const found = await (revision === 0
       ? store.rangeList(query)
       : this.#held.rangeList(requester, store, { ...query, revision }));
-    // An abandoned scan is incomplete.
+    // The scan stops early once the read is no longer wanted, so its result may be incomplete.
     return context.isWanted() ? rangeReply(requestId, found.revision, found) : TOO_LATE;
   }
 
