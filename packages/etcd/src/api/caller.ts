@@ -125,8 +125,8 @@ export class Caller {
 }
 
 /**
- * Runs the read and returns a `StatusError` instead of throwing it. An error such as "compacted" depends on the state
- * that was read, so it must pass the same lease check as any other result (R19).
+ * Runs the read and returns a `StatusError` instead of throwing it. The node checks the leader lease after a read has
+ * returned (R19). An error such as "compacted" depends on the data that was read, so it needs that check too.
  */
 function runCatching<Result>(
   spec: ReadSpec<Result>,

@@ -8,9 +8,9 @@ import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
 import type { LocalMember } from "./local-member.js";
 
 /**
- * A stream that requires a leader fails only after this many election timeouts without a leader, because clientv3
- * abandons a watch on "no leader". New streams get the same grace period: when a leader dies, its clients reconnect to
- * the other members while the election is still in progress.
+ * A stream with the `hasleader` header fails with "no leader" only after this many election timeouts without a leader,
+ * because etcd's Go client gives up a watch on that error. New streams get the same grace period: when a leader dies,
+ * its clients reconnect to the other members while the election is still in progress.
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const CHECK_INTERVAL_MS = 250;

@@ -32,7 +32,7 @@ export class LocalMember {
     return this.#id;
   }
 
-  /** The last known state machine (the node offers none while it installs a snapshot), or null on a witness. */
+  /** The state machine, or null on a witness. While a snapshot is being installed, this is the previous one. */
   get machine(): StateMachine | null {
     this.#machine = this.node.data()?.machine ?? this.#machine;
     return this.#machine;

@@ -14,7 +14,7 @@ export function tokenOf(call: Pick<Call<unknown>, "metadata">): string | null {
   return call.metadata("token") ?? call.metadata("authorization")?.replace(/^bearer +/i, "") ?? null;
 }
 
-/** The users of one connection. Together they get a single client's share of the node (C5). */
+/** The users of one connection. They all count as a single client for the node's request limits (C5). */
 export class Identities {
   /** The identity of calls without a token: the user named in the client certificate, or anonymous. */
   readonly own: Identity;

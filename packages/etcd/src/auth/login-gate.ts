@@ -40,7 +40,8 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   };
 
   const admitLater = async (call: Call<unknown>, found: Identity | Promise<Identity>): Promise<boolean> => {
-    // The leader may have granted a role or disabled authentication in an entry not yet applied here.
+    // Catch up with the leader before rejecting the call. The leader may have granted a role or disabled authentication
+    // in an entry that this member has not applied yet.
     const [identity, catchUpError] = await Promise.all([found, auth.catchUp()]);
     const refusal = refusalOf(identity);
     if (refusal !== null) call.fail(catchUpError === null ? refusal : member.statusOf(catchUpError));

@@ -19,7 +19,11 @@ export function newPasswordOf(request: {
     : invalid(`a password must be at most ${PASSWORD_BYTES_MAX} bytes`);
 }
 
-/** Returns the password's bytes, plus the bytes that 0.2.0 hashed if those differ. @throws {StatusError} */
+/**
+ * Returns the password's bytes. raftkv 0.2.0 replaced invalid UTF-8 with U+FFFD before hashing, so `legacyForm` is the
+ * password with that replacement, or null if it makes no difference.
+ * @throws {StatusError} if the password is too long.
+ */
 export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
   if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
   const password = bytesOf(given) ?? NO_BYTES;

@@ -55,7 +55,7 @@ export function clusterRoutes(member: LocalMember): Route[] {
   ];
 }
 
-/** A learner that will be promoted automatically was added as a voter, so etcd's clients see it as a voter. */
+/** A new voter is a learner until it has caught up. etcd's clients see it as a voter even then, as they requested. */
 export function isLearnerToEtcd({ role, willVote }: MemberInfo): boolean {
   return role !== "voter" && !willVote;
 }

@@ -5,9 +5,9 @@ import type { Id } from "../wire/index.js";
 const NAMED_BY_ID = /^member-([1-9a-f][0-9a-f]{15})$/;
 
 /**
- * Generates a name that embeds a new, permanent member ID. The server ID cannot be used, because a node picks it at its
- * first start, while etcd's MemberAdd must return an ID immediately. The ID never starts with 0, because etcdctl omits
- * leading zeros.
+ * Generates a member name that embeds a new, permanent etcd member ID. The node's own server ID cannot serve as that
+ * ID, because the node picks it at its first start, while MemberAdd must return an ID immediately. The ID never starts
+ * with 0, because etcdctl omits leading zeros when it prints an ID.
  */
 export function newMemberName(): string {
   const name = `member-${randomBytes(8).toString("hex")}`;

@@ -104,7 +104,8 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const sendLeader = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
-  // The entries must not escape this function, because they are views that keep whole pages in memory (C7).
+  // This is a separate function so that `entries` can be collected while the loop below waits. Each entry keeps the
+  // buffer of a whole range read in memory (C7).
   const sendCurrentLeader = async () => {
     const { entries, revision } = await readQueueEnds(caller, prefix);
     const [first] = entries;

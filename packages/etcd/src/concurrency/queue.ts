@@ -75,7 +75,7 @@ export async function withWaiter<Result>(
   }
 }
 
-/** Creates the key if it is missing. Returns no buffers, since a waiter could pin them for days (C7). */
+/** Creates the key if it is missing. The result has no buffers, as a waiter could keep them for days (C7). */
 async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
@@ -107,7 +107,7 @@ export async function waitForTurn(caller: Caller, waiter: Waiter): Promise<numbe
   }
 }
 
-/** Returns a copy of the predecessor's key, because the entries themselves keep whole pages in memory (C7). */
+/** Finds the key just ahead of the waiter. The key is copied, since an entry pins a whole range read's buffer (C7). */
 async function findPredecessor(caller: Caller, waiter: Waiter) {
   const { entries, revision } = await readQueueEnds(caller, waiter.prefix, waiter.createRevision);
   const before = entries.findLast(({ createRevision }) => createRevision < waiter.createRevision);

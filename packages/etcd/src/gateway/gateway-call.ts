@@ -12,10 +12,10 @@ import { JsonPieces } from "./json-pieces.js";
 import { JsonReader } from "./json-reader.js";
 import { toJson } from "./to-json.js";
 
-/** The CPU cost of one JSON byte and of one message. The unit is the cost of one protobuf byte. */
+/** The CPU cost of one JSON byte and of one message, for throttling. The unit is the cost of one protobuf byte. */
 const WORK_OF_BYTE = 4;
 const MESSAGE_WORK_BYTES = 1024;
-/** A JSON request may be this many times the protobuf size limit, since base64 alone adds a third. */
+/** A JSON request may be this many times as large as the protobuf limit. Base64 alone adds a third. */
 const JSON_FACTOR = 2;
 
 /** The parts of an HTTP/1.1 or HTTP/2 connection that a gateway call uses. */

@@ -29,7 +29,10 @@ export class GatewayConnection extends ServedConnection {
     return this.socket.destroyed ? 0 : bytes;
   }
 
-  /** Always 0, because a connection has few concurrent requests and each stream applies its own backpressure. */
+  /**
+   * Always 0, so unread responses never delay new requests. An HTTP/1.1 connection has few concurrent requests, and
+   * each streaming call applies its own backpressure.
+   */
   protected readonly backlogBytes = 0;
 
   serve(request: IncomingMessage, response: ServerResponse, served: ServedRoute | undefined): void {
@@ -80,7 +83,8 @@ export class GatewayConnection extends ServedConnection {
     this.#responses.delete(response);
     if (this.#responses.size > 0) return;
     if (this.#isClosing) this.socket.destroySoon();
-    // Replace Node's 5 s idle timeout. Patroni polls every few seconds and fails if a close races with its request.
+    // Raise Node's 5 s idle timeout. Some clients, such as Patroni, poll every few seconds, and fail if the server
+    // closes the connection just as they send a request.
     else if (this.socket.timeout) this.socket.setTimeout(this.shared.limits.silenceMs);
   }
 }

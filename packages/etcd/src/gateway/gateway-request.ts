@@ -18,7 +18,7 @@ export function gatewayCallOf(
     answerError(response, { code, message }, httpStatus);
     return null;
   };
-  // Reject browsers, or any web page could reach the cluster with its visitor's network access and certificate.
+  // Reject browsers. Otherwise any web page could use its visitor's network access and certificate.
   if (request.headers.origin !== undefined)
     return refuse(403, STATUS.permissionDenied, "requests from web pages are not served");
   if (served === undefined) return refuse(404, STATUS.notFound, "Not Found");

@@ -47,7 +47,10 @@ export class Http2Exchange implements StreamListener {
     return this.#headBytes + this.#received.capacity + this.request.readableLength;
   }
 
-  /** Starts the handler. A short unary body must arrive first, since some clients fail on an early response. */
+  /**
+   * Starts the handler once the request's body has arrived, because some clients fail on an earlier response. It does
+   * not wait for a streaming body, or for a body that has filled the flow-control window.
+   */
   begin(): void {
     const { bodyBytesLeft, hasRequestEnded, receiveWindow } = this.#stream;
     const isStream = this.#host.mayStream && bodyBytesLeft === null;
@@ -116,7 +119,10 @@ class Response extends EventEmitter {
   readonly #stream: Stream;
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
-  /** The delayed writes of an error response. curl reports a broken stream if the error precedes the body's end. */
+  /**
+   * The writes of an error response, delayed until the request's body has ended. Otherwise curl would report a broken
+   * stream.
+   */
   #heldBack: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {

@@ -6,7 +6,10 @@ import type { DecodeLimits } from "../wire/schema.js";
 const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
-/** The weight of a comma in the `DecodeLimits.parts` count. It is low because most commas just separate fields. */
+/**
+ * `DecodeLimits.parts` limits nested messages and list elements. A comma counts as only a fraction of a part, because
+ * most commas separate fields rather than list elements.
+ */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
 /** An integer with this many digits may exceed 2^53. */
@@ -77,7 +80,8 @@ export class JsonReader {
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
-    // Turn invalid UTF-8 into lone surrogates. Otherwise an invalid password could match one that contains U+FFFD.
+    // Decoding turns invalid UTF-8 into U+FFFD, so an invalid password could match a real one that contains U+FFFD. Use
+    // a lone surrogate instead, which is never accepted in a password.
     const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;

@@ -15,9 +15,12 @@ import type { ServedRoute } from "./served-route.js";
 import { STATUS, StatusError, messageTooLarge } from "./status.js";
 import type { Status } from "./status.js";
 
-/** Only header bytes beyond this size count as retained memory. Typical headers are shared with the HPACK table. */
+/**
+ * Only header bytes beyond this size count as retained memory, because typical headers are already stored in the
+ * connection's HPACK table.
+ */
 const USUAL_HEADER_BYTES = 1024;
-/** The fixed CPU cost of one stream message. The unit is the cost of one payload byte. */
+/** The fixed CPU cost of one stream message, for throttling. The unit is the cost of one payload byte. */
 const MESSAGE_WORK_BYTES = 1024;
 
 /** A gRPC call on one HTTP/2 stream. Flow-control window is granted as the stream's messages are dispatched. */

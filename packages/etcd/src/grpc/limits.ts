@@ -2,7 +2,10 @@ import type { ResolvedNodeOptions } from "@raftkv/node";
 import type { Http2Limits } from "../http2/connection.js";
 import type { DecodeLimits } from "../wire/schema.js";
 
-/** The transport accepts this much beyond the write limit, so that an oversized write gets etcd's usual error. */
+/**
+ * The transport accepts requests this much larger than `etcdRequestBytes`. A slightly oversized write then reaches the
+ * service, which rejects it with etcd's usual error.
+ */
 const OVERHEAD_BYTES = 512 * 1024;
 /** This limit only protects the stack. The services enforce a much lower limit on nested transactions. */
 const DEPTH_MAX = 256;
@@ -11,7 +14,10 @@ const DEPTH_MAX = 256;
 const TEXT_BYTES_MAX = 64 * 1024;
 
 export interface FieldLimits {
-  /** The limit for all byte fields except values. It is one more than the longest key, to allow for range bounds. */
+  /**
+   * The limit for all byte fields except values. It is the key limit plus 1, because a range's end may be a key
+   * followed by a zero byte.
+   */
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly textBytes: number;

@@ -11,10 +11,13 @@ import type { Status } from "./status.js";
 /** A stream stops dispatching requests while the client has this many response bytes left to read. */
 const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The work charged for opening, rejecting or canceling a stream. The node's request quotas ignore these actions. */
+/**
+ * The CPU cost of opening, rejecting or canceling a stream, expressed as an equivalent number of received bytes. It is
+ * charged to the connection's throttle, because the node's request limits do not cover these actions.
+ */
 export const CALL_WORK_BYTES = 8 * 1024;
 
-/** Below this size, a canceled request's memory is released immediately, because a timer is not worth its cost. */
+/** A canceled request normally stays charged until the request timeout. Below this size, that is not worth a timer. */
 const LINGERING_BYTES_MIN = 4 * 1024;
 
 /** The base class of gRPC and gateway calls. It dispatches requests to the handler and ends the call exactly once. */

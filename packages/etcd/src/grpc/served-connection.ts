@@ -11,12 +11,15 @@ import type { ServedCall } from "./served-call.js";
 import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 
-/** Work is reported to the node in steps of this size, which is a socket's allowance per event-loop turn. */
+/**
+ * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. It is reported to the node's
+ * socket throttle in amounts of at least this size, which the throttle always allows per event-loop turn.
+ */
 const WORK_STEP_BYTES = 32 * 1024;
 /** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */
 const USUAL_WAITING_CALLS = 2048;
 const WAITING_WORK_BYTES = 2048;
-/** The lower backlog limit that applies while the total unread data of all clients is high. */
+/** While all clients together have too much unread data, this limit on `backlogBytes` replaces the usual one. */
 const CROWDED_BACKLOG_BYTES = 64 * 1024;
 
 export const CANCELED: Status = { code: STATUS.canceled, message: "context canceled" };
@@ -64,7 +67,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     socket.once("close", () => this.#closed());
   }
 
-  /** The unsent bytes that are not subject to any handler's backpressure. */
+  /** The unsent bytes whose producers cannot be slowed down any more, such as those of finished responses. */
   protected abstract readonly backlogBytes: number;
 
   get isAnswering(): boolean {

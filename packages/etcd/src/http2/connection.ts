@@ -26,7 +26,7 @@ import type { StreamCount } from "./streams.js";
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 /** Reading pauses when this much output is unsent, because headers and acknowledgements are not flow-controlled. */
 const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
-/** The fixed CPU cost of one frame. The unit is the cost of one payload byte. */
+/** The fixed CPU cost of one frame, for throttling. The unit is the cost of one payload byte. */
 const FRAME_WORK_BYTES = 128;
 /** Control frames are charged more, because the node's request limits do not apply to them. */
 const CONTROL_WORK_BYTES = 512;
@@ -130,7 +130,8 @@ export class Http2Connection {
     this.#socket.on("data", (chunk: Buffer) => {
       this.lastReadAtMs = performance.now();
       this.#pingedAtMs = null;
-      // Keep reading after the end, or the kernel would reset the connection before the client reads our last frames.
+      // After our side has closed, input is still read and discarded. Unread input would make the kernel reset the
+      // connection before the client has read our last frames.
       if (this.#hasEnded) this.#events.onWork(chunk.length);
       else this.#read(chunk);
     });
@@ -209,7 +210,8 @@ export class Http2Connection {
     this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
     if (this.#hasEnded) return false;
     if (this.#mayRead) return true;
-    // Pause now: complete frames may still be buffered, and `#read` looks for them only after a pause.
+    // Record the pause now. More complete frames may be buffered, and `#read(null)` processes them only if `#isPaused`
+    // is set.
     this.#pauseOrResume();
     return false;
   };
@@ -221,7 +223,7 @@ export class Http2Connection {
       throw new ConnectionError(ERROR.protocol, "the first frame is not SETTINGS");
     if (type === FRAME.headers || type === FRAME.continuation || this.#blocks.isUnfinished) {
       if (type !== FRAME.headers) this.#budget.spend();
-      // Decoded header bytes mostly come from the HPACK table, so they cost far less than received bytes.
+      // A decoded header byte counts as an eighth of a received byte, because most come from the HPACK table.
       return this.#blocks.take(frame) >> 3;
     }
     if (type === FRAME.data) this.#data(frame);

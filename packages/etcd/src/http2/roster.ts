@@ -3,7 +3,10 @@ export interface RosterItem {
   rosterIndex: number;
 }
 
-/** An unordered set of short-lived items. V8's `Set` would keep deleted items alive for longer (see `ByNumber`). */
+/**
+ * An unordered set of short-lived items. A built-in `Set` is avoided because its discarded hash tables keep deleted
+ * items reachable, which makes garbage collection more expensive.
+ */
 export class Roster<Item extends RosterItem> {
   readonly #items: Item[] = [];
 

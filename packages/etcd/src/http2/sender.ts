@@ -8,11 +8,17 @@ import type { Stream } from "./stream.js";
 export const SOCKET_BYTES_MAX = 512 * 1024;
 /** `write` signals backpressure once a stream has this much queued. */
 const QUEUE_BYTES_MAX = 64 * 1024;
-/** Each DATA frame lets the client send this many control frames: two window updates, a ping and one spare. */
+/**
+ * A client's control frames are rate-limited by `ControlBudget`. Each DATA frame that we send adds this many frames to
+ * the budget: two window updates, a ping and one spare.
+ */
 const CONTROL_FRAMES_FOR_DATA = 4;
-/** Each finished response lets the client send this many control frames: a late request frame and a reset. */
+/** Each finished response adds this many frames to the budget: a late request frame and a reset. */
 const CONTROL_FRAMES_FOR_END = 2;
-/** A partial DATA frame below this size earns no control frames, or a one-byte window would permit a flood of them. */
+/**
+ * A smaller DATA frame adds nothing to the budget, unless it completes a write. Otherwise a client could use a one-byte
+ * window to earn four control frames for every byte.
+ */
 const EARNING_BYTES_MIN = 1024;
 
 /** Sends one connection's responses as fast as the client's windows and the socket allow (RFC 9113, 5.2). */

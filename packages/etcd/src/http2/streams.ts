@@ -42,7 +42,10 @@ export class Streams {
   /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
   #hasSkippedIds = false;
-  /** Extra window allowed until the client acknowledges our SETTINGS, since it may still assume the default size. */
+  /**
+   * Until the client acknowledges our SETTINGS, it may assume the default window size, and so may exceed our smaller
+   * window by this much.
+   */
   #windowSlackBytes: number;
 
   constructor(options: StreamsOptions) {

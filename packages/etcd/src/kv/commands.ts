@@ -54,7 +54,8 @@ function getOf(request: RangeRequest): TxnGet {
     keysOnly: request.keys_only,
     countOnly,
   };
-  // These entries are sorted later, when the response is built. Sorting may need the values, so fetch them too.
+  // Like etcd, this case reads the first `limit + 1` keys and sorts only those, when the response is built. The sort
+  // may need the values, so they are always fetched.
   if (!countOnly && sortsFirstKeysOnly(request))
     return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
   const isOneKey = request.range_end.length === 0;
@@ -65,7 +66,10 @@ function getOf(request: RangeRequest): TxnGet {
     : { ...get, extra: { revision, sortBy, countAll } };
 }
 
-/** Replaces an operation on an empty range. The result is ignored, but an invalid revision is still rejected. */
+/**
+ * Returns a cheap get that replaces an operation on an empty range. Its result is ignored, but it still fails if
+ * `revision` is compacted or in the future.
+ */
 function placeholder(key: Uint8Array, revision: number): TxnGet {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
   return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };
@@ -88,7 +92,8 @@ function comparesOf(request: CompareRequest): Compare[] {
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
   if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
     return [{ range, target, relation, operand: leaseNumberOf(operand) }];
-  // The outcome is already known: an empty range compares as 0, and every stored number exceeds a negative operand.
+  // The outcome is known without reading any key. An empty range compares as 0. With a negative operand, every stored
+  // number gives the same outcome as 0 does.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }

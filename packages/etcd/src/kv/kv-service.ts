@@ -119,7 +119,8 @@ async function deleteRange(
 async function deleteKeys(caller: Caller, range: KeyRange, wantPrevious: boolean): Promise<CommandResult> {
   const command = { kind: "delete", range, wantPrevious } as const;
   const result = await caller.propose(command);
-  // `isLarge` allows many more keys. It is used only on a retry because it requires the newest log format.
+  // A delete with too many keys is retried with `isLarge`, which raises the limit. The first attempt omits that flag
+  // because the flag requires the newest log format.
   const isTooMany = result.kind === "refused" && "rangeDeleteKeysMax" in result.facts;
   return isTooMany ? caller.propose({ ...command, isLarge: true }) : result;
 }
@@ -158,7 +159,7 @@ async function txn(
     : answered);
 }
 
-/** Reports a failure after a successful write. The usual errors would make the client repeat the write. */
+/** Reports that a write succeeded but its response failed. An ordinary error would make the client repeat it. */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;

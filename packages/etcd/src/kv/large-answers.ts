@@ -68,8 +68,9 @@ export class SplitTxn {
   }
 
   /**
-   * Chooses the reads to defer. A read between two writes to its range is not deferred, because no revision in the
-   * history shows that intermediate state.
+   * Chooses which reads to serve from history, and whether at the revision before or after the transaction. A read
+   * between two of the transaction's writes to its range stays in the transaction, because no revision shows that
+   * intermediate state.
    */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));

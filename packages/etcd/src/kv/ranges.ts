@@ -25,7 +25,7 @@ import { SortedRuns } from "./sorted-runs.js";
 const ENTRY_BYTES = 256;
 const PIECE_BYTES = 1024 * 1024;
 
-/** Thrown when a response must discard its first page and wait for memory. */
+/** Thrown when memory is short after a range's first page. The page is discarded, and the read restarts later. */
 const NO_MEMORY = new Error("there is no room for another large answer");
 
 interface Job {
@@ -37,7 +37,7 @@ interface Job {
   readonly pieces: Uint8Array[];
   /** The memory used by the earlier ranges of the same response. */
   readonly bytesBefore: number;
-  /** Whether the job may keep the pages it has read while it waits for memory. */
+  /** False until the first page has been read. After that, the job keeps its pages while it waits for memory. */
   isAdmitted: boolean;
 }
 

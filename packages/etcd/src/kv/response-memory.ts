@@ -9,8 +9,9 @@ export interface Reservation {
 }
 
 /**
- * Bounds the total memory of range responses (C7). A response starts with its length, so it must be built completely
- * before it is sent. When memory is short, the oldest response keeps growing while the others wait.
+ * Bounds the total memory of range responses (C7). A response is read from the store in pages. Its encoding starts with
+ * its length, so it must be built completely before it is sent. When memory is short, the oldest response keeps growing
+ * while the others wait.
  *
  * Every response may read its first page, so small responses never wait. A response that has to wait for its second
  * page discards the first, because thousands of waiting calls could otherwise hold a page each.
@@ -43,7 +44,7 @@ export class ResponseMemory {
   mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
     if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
-    // The oldest response waits only for finished responses to be sent, so it cannot deadlock.
+    // The oldest response ignores the memory of unfinished responses, because they are waiting for it to finish.
     return this.#finishedBytes <= this.#answerBytesMax;
   }
 

@@ -27,7 +27,7 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Ui
     if (!send(piece)) await drained(caller, call);
     turnBytes += piece.length;
     if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
-    // Yield explicitly, because a fast socket drains within the same event-loop turn.
+    // Yield to the event loop explicitly. Waiting for a drain is not enough, since a fast socket drains at once.
     await nextTurn();
     turnBytes = 0;
   }

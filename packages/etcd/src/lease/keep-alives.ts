@@ -68,7 +68,7 @@ export class KeepAlives {
       const { login } = renewal;
       const own = byUser.get(login.proof) ?? { login, renewals: [] };
       byUser.set(login.proof, own);
-      // Skip the renewals of a disconnected client, which may be relying on its lease to expire.
+      // Skip the renewals of a disconnected client, because the client may expect its lease to expire now.
       if (!renewal.stream.call.isOver) own.renewals.push(renewal);
     }
     let left = byUser.size;

@@ -6,9 +6,12 @@ import { STATUS } from "../grpc/status.js";
 import { toId } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 
-/** A lease ID below this is also the store's lease number. Larger and negative IDs are mapped to handles. */
+/**
+ * etcd's lease IDs have 64 bits, but the store identifies a lease by a safe integer, its lease number. An ID below this
+ * limit is its own lease number. Larger and negative IDs are mapped to numbers at or above the limit.
+ */
 const PLAIN_IDS = 2 ** 51;
-/** This error follows a successful write. The usual errors would wrongly imply that nothing was written. */
+/** The write has succeeded when this error is sent. An ordinary error would imply that nothing was written. */
 const ID_NOT_KNOWN = ownError(
   STATUS.unknown,
   "the request was carried out, but its response needs a lease ID that this lagging member does not know",
@@ -20,7 +23,7 @@ export function leaseNumberOf(id: Id): number {
 
 /** Converts the store's lease numbers back to the IDs that clients chose. */
 export class LeaseIds {
-  /** True if a lookup met a handle that this member does not know. */
+  /** True if `of` was given a mapped lease number whose ID this member does not know. */
   hasMissed = false;
   readonly #member: LocalMember;
 

@@ -64,11 +64,12 @@ async function timeToLive(
 ): Promise<Init<LeaseTimeToLiveResponse>> {
   if (ID === 0) return { TTL: -1 };
   const lease = leaseNumberOf(ID);
-  // Only the leader knows the remaining time (F5). The keys are read locally, because the leader's reply is capped.
+  // Only the leader knows the remaining time (F5). The keys are read locally, because the leader's reply can hold only
+  // a limited number of keys.
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
-  // etcd truncates a time in nanoseconds, so even a newly granted lease reports one second less than its TTL.
+  // etcd rounds the remaining time down to whole seconds, so even a new lease reports one second less than its TTL.
   const times = {
     TTL: Math.max(0, Math.ceil(remainingMs / 1_000) - 1),
     grantedTTL: Math.ceil(ttlMs / 1_000),

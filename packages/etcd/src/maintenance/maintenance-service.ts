@@ -21,7 +21,7 @@ import { alarmsOf, serveAlarm } from "./alarms.js";
 import { sendSnapshot } from "./snapshot.js";
 import { VERSIONS } from "./versions.js";
 
-/** Monitoring tools divide by the database size, and etcd never reports 0. */
+/** The smallest database size that is reported. It must not be 0, because monitoring tools divide by it. */
 const SIZE_BYTES_MIN = 4_096;
 
 export function maintenanceRoutes(member: LocalMember): Route[] {

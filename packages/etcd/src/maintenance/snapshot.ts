@@ -5,7 +5,7 @@ import type { Call } from "../grpc/call.js";
 import type { SnapshotResponse } from "../wire/index.js";
 import { VERSIONS } from "./versions.js";
 
-/** The size of the digest that ends the trailer. As in etcd, the digest is sent as a separate message. */
+/** The trailer ends with a digest of this size. As in etcd, the digest is sent as a separate message. */
 const DIGEST_BYTES = 32;
 /** Well below the 4 MiB message limit that gRPC clients have by default. */
 const BLOB_BYTES = 256 * 1024;
@@ -19,7 +19,7 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
     trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
-      // The total size is not known yet. Report a lower bound that is never 0, which clients treat as the end.
+      // The total size is not known yet, so report a lower bound. It must not be 0, because clients treat 0 as the end.
       const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
       await caller.wait<void>((resolve) => {
         call.onDrain = resolve;

@@ -6,7 +6,7 @@ import { WatchStream } from "./watch-stream.js";
 
 /** After this many watches have been checked for progress, the remaining streams wait for the next tick (C5). */
 const CHECKS_PER_TICK = 1_000;
-/** The approximate limit on the historical events that all streams together buffer. */
+/** The approximate limit on the total size of the historical events that all streams buffer. */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
 export class WatchService {

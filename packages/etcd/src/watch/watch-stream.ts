@@ -14,7 +14,7 @@ import { encodedEvent, fragmentsOf } from "./event-responses.js";
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
-/** Like etcd, we send one response per revision, unless a watch lags and gets more than this many events at once. */
+/** Like etcd, we send one response per revision. More events than this at once are combined into one response. */
 const SPLIT_EVENTS_MAX = 64;
 /** Historical events are sent in batches of about this many. etcd uses a similar batch size. */
 const HISTORY_EVENTS = 1_000;
@@ -126,8 +126,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       watch.heldRevision = revision;
     }
     watch.isMidRevision = moreOfRevision;
-    // Wait for the whole revision even if fragments are allowed. If another watch's response arrived between two
-    // fragments, clientv3 would drop that response.
+    // Send nothing until the revision is complete, even if fragments are allowed. A revision's fragments must be sent
+    // back to back, because etcd's Go client would drop another watch's response that arrived between them.
     if (moreOfRevision) return;
     if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
@@ -168,7 +168,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (revision === null) return wanted.length === 0;
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
-      // Clients resume all watches from the reported revision, so a watch with a later start would move backwards.
+      // After a reconnect, a client resumes all its watches from the reported revision. Skip the response if a watch
+      // starts at a later revision, because that watch would then get events from before its start.
       if (!this.#hasWatchStartingAfter(revision))
         this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
     }
@@ -337,7 +338,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       if (hasRoom && seen < watch.createdRevision) continue;
       this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
-      // Unlike etcd, do not report the store's latest revision: a client that resumed from it would skip unsent events.
+      // The header reports how far this watch has got. etcd reports the store's latest revision here, but a client that
+      // resumed from that revision would skip the events that have not been sent yet.
       this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
     }
   }

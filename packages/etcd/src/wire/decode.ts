@@ -30,7 +30,7 @@ class Reader {
     this.#limits = limits;
   }
 
-  /** If a message field occurs twice, protobuf requires merging the second occurrence into `earlier`. */
+  /** Reads one message. If its field has occurred before, protobuf requires merging into that value, `earlier`. */
   message(type: MessageType<unknown>, end: number, earlier: Fields | null, depth: number): Fields {
     this.#checkDepth(depth);
     const message = earlier ?? { ...(type.empty as Fields) };
