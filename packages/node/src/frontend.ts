@@ -49,7 +49,6 @@ type FromNode =
 export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "onFailed"> {
   readonly traffic: ClientTraffic;
   readonly space: WriteSpace;
-  /** Returns null until the cluster has formed. */
   readonly group: () => Group | null;
   readonly forwardLane: (member: string) => ForwardLane | null;
   readonly parts: NodeParts;
@@ -217,7 +216,6 @@ export class Frontend {
     this.#frontend.onPage(request, response, this.address.handler);
 }
 
-/** Adapts a protocol that was written for 0.2.0. */
 function protocolOf(borrower: Borrower): Protocol {
   return {
     ...(borrower.guest === undefined ? {} : { handler: borrower.guest }),

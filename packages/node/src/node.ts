@@ -148,7 +148,6 @@ export class Node implements RunningNode {
     });
   }
 
-  /** The current term, which every log line includes. */
   get term(): number {
     return this.#serving?.group.term ?? this.#log.recovered(FIRST_GROUP)?.hardState.currentTerm ?? 0;
   }
@@ -233,9 +232,7 @@ export class Node implements RunningNode {
     };
   }
 
-  /**
-   * Opens the Raft group once all members know each other's IDs. Only then may this node vote and store entries (R25).
-   */
+  /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
   #formed(): void {
     // This method can run twice if a peer's hello completes the cluster's formation during `listen`. If the formation
     // completes during shutdown, the node opens the group at its next start.
@@ -347,7 +344,6 @@ export class Node implements RunningNode {
     await this.#transport.close();
   }
 
-  /** Returns false if the node had already stopped serving. */
   #stopServing(error: unknown): boolean {
     if (this.#failure !== null) return false;
     this.#failure = error as Error;

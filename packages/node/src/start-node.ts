@@ -66,10 +66,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
   return node;
 }
 
-/**
- * Writes a marker next to each mount point above the data, so that a later start can detect a missing mount.
- * Returns warnings about the data directory.
- */
+/** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
 function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
   // Without --init or --join, an empty directory is rejected anyway, so unmarked disks need no warning.

@@ -18,7 +18,6 @@ const CHECK_INTERVAL_MS = 250;
 /** Applies the checks that etcd makes before every call: the `hasleader` header and the limits on learners. */
 export class Gate {
   readonly #member: LocalMember;
-  /** The open streams that set the `hasleader` header. */
   readonly #leaderRequiredStreams = new Set<Call<unknown>>();
   /** New streams that are held until a leader is known, because their first read would otherwise fail. */
   readonly #deferred = new Map<Call<unknown>, () => void>();

@@ -137,7 +137,6 @@ export class GrpcStream<Request, Response> {
   }
 }
 
-/** Returns the size of the first message including its prefix, or the prefix size if the prefix is incomplete. */
 function sizeOfFirst(bytes: Buffer): number {
   return bytes.length < HEAD_BYTES ? HEAD_BYTES : HEAD_BYTES + bytes.readUInt32BE(1);
 }

@@ -84,7 +84,6 @@ function checkedLeaderKey(member: LocalMember, leader: LeaderKey | null): Leader
   return leader;
 }
 
-/** Updates the leader's value and returns the revision of the write. */
 async function proclaim(
   caller: Caller,
   { key, lease, rev }: { readonly key: Buffer; readonly lease: Id; readonly rev: number },

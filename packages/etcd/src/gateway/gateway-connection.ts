@@ -5,7 +5,6 @@ import type { ServedRoute } from "../grpc/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 
-/** Turns the requests on one HTTP/1.1 connection into gateway calls. */
 export class GatewayConnection extends ServedConnection {
   /** The unfinished responses. Only the first writes to the socket, and Node.js buffers the others separately. */
   readonly #responses = new Set<ServerResponse>();
@@ -29,10 +28,7 @@ export class GatewayConnection extends ServedConnection {
     return this.socket.destroyed ? 0 : bytes;
   }
 
-  /**
-   * Always 0, so unread responses never delay new requests. An HTTP/1.1 connection has few concurrent requests, and
-   * each streaming call applies its own backpressure.
-   */
+  /** Always 0. An HTTP/1.1 connection has too few concurrent requests to need a limit on unread responses. */
   protected readonly backlogBytes = 0;
 
   serve(request: IncomingMessage, response: ServerResponse, served: ServedRoute | undefined): void {

@@ -119,10 +119,7 @@ class Response extends EventEmitter {
   readonly #stream: Stream;
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
-  /**
-   * The writes of an error response, delayed until the request's body has ended. Otherwise curl would report a broken
-   * stream.
-   */
+  /** The writes of an error response. They wait for the end of the request's body, which curl requires. */
   #heldBack: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {

@@ -6,10 +6,7 @@ import type { DecodeLimits } from "../wire/schema.js";
 const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
-/**
- * `DecodeLimits.parts` limits nested messages and list elements. A comma counts as only a fraction of a part, because
- * most commas separate fields rather than list elements.
- */
+/** A comma counts as this fraction of a list element in `DecodeLimits.parts`, as most commas separate fields. */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
 /** An integer with this many digits may exceed 2^53. */

@@ -15,10 +15,7 @@ import type { ServedRoute } from "./served-route.js";
 import { STATUS, StatusError, messageTooLarge } from "./status.js";
 import type { Status } from "./status.js";
 
-/**
- * Only header bytes beyond this size count as retained memory, because typical headers are already stored in the
- * connection's HPACK table.
- */
+/** Headers up to this size are not counted as a call's memory, since the HPACK table usually stores them anyway. */
 const USUAL_HEADER_BYTES = 1024;
 /** The fixed CPU cost of one stream message, for throttling. The unit is the cost of one payload byte. */
 const MESSAGE_WORK_BYTES = 1024;
@@ -92,7 +89,6 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       const bytes = received.view().subarray(0, this.#wantedBytes);
       received.drop(bytes.length);
       this.#leaveLong();
-      // A call that is not duplex has only one request.
       if (this.method.kind !== "duplex") this.#received = null;
       else this.connection.worked(MESSAGE_WORK_BYTES);
       this.#message(bytes[0] as number, bytes.subarray(PREFIX_BYTES));

@@ -1,7 +1,6 @@
 import { performance } from "@raftkv/protocol/timers";
 import { ConnectionError, ERROR } from "./errors.js";
 
-/** The time in which an empty bucket refills completely. */
 const PERIOD_SECONDS = 10;
 
 /** A token bucket that limits floods of pings, settings, resets, empty frames and the like (RFC 9113, 10.5). */

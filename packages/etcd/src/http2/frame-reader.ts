@@ -26,7 +26,6 @@ export class FrameReader {
     this.#rest.drop(this.#frames(this.#rest.view(), take));
   }
 
-  /** Returns the number of bytes consumed. */
   #frames(bytes: Buffer, take: (frame: Frame) => boolean): number {
     let at = 0;
     if (!this.#hasPreface) {

@@ -23,7 +23,6 @@ export class FrameWriter {
   #filledBytes = 0;
   #buffer = NOTHING;
   #at = 0;
-  /** The size of the next buffer, which is estimated from the previous flush. */
   #nextBytes = BUFFER_BYTES_MIN;
   readonly #written = (): void => this.#events.onWritten();
 

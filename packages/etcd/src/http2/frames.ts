@@ -53,7 +53,6 @@ interface Shape {
 
 const any = (): boolean => true;
 
-/** Indexed by frame type. */
 const SHAPES: readonly Shape[] = [
   { name: "DATA", needsStream: true, fits: any },
   { name: "HEADERS", needsStream: true, fits: any },
@@ -89,7 +88,6 @@ export function stripPadding(frame: Frame): void {
   if (frame.from > frame.to) throw new ConnectionError(ERROR.protocol, "padding is longer than its frame");
 }
 
-/** Reads a stream ID or a window increment, both of which have 31 bits. */
 export function read31(bytes: Buffer, at: number): number {
   return bytes.readUInt32BE(at) & 0x7fff_ffff;
 }

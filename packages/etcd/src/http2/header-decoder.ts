@@ -16,7 +16,6 @@ export function headersTooLong(bytesMax: number): ConnectionError {
 
 /** Decodes the header blocks of one connection (HPACK, RFC 7541). It must see every block, in order. */
 export class HeaderDecoder {
-  /** The decoded size of the most recent block. */
   listBytes = 0;
   readonly #listBytesMax: number;
   /** The dynamic table, with the newest entry last. */

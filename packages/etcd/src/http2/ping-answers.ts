@@ -2,7 +2,6 @@ import { setTimeout } from "@raftkv/protocol/timers";
 import type { FrameWriter } from "./frame-writer.js";
 import { FLAG, FRAME } from "./frames.js";
 
-/** The longest time that an acknowledgement waits for other frames. */
 const WAIT_MS_MAX = 20;
 
 /**

@@ -3,10 +3,7 @@ export interface RosterItem {
   rosterIndex: number;
 }
 
-/**
- * An unordered set of short-lived items. A built-in `Set` is avoided because its discarded hash tables keep deleted
- * items reachable, which makes garbage collection more expensive.
- */
+/** An unordered set of short-lived items. A built-in `Set` would delay the garbage collection of deleted items. */
 export class Roster<Item extends RosterItem> {
   readonly #items: Item[] = [];
 
@@ -28,7 +25,6 @@ export class Roster<Item extends RosterItem> {
     item.rosterIndex = -1;
   }
 
-  /** Returns a copy, so the roster may be modified during iteration. */
   all(): Item[] {
     return this.#items.slice();
   }

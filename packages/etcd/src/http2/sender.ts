@@ -73,7 +73,6 @@ export class Sender {
     if (this.#window > WINDOW_BYTES_MAX) throw windowTooLarge();
   }
 
-  /** Enlarges a stream's send window. Returns false if the window overflows. */
   widenStream(stream: Stream, bytes: number): boolean {
     stream.sendCredit += bytes;
     if (stream.queue !== null) this.#ready.add(stream);
@@ -126,7 +125,6 @@ export class Sender {
     return false;
   }
 
-  /** Returns the number of bytes sent. */
   #send(stream: Stream, bytes: Uint8Array, bytesMax: number): number {
     const to = Math.min(bytes.length, bytesMax, this.#streamWindow + stream.sendCredit);
     let at = 0;

@@ -28,7 +28,6 @@ export class Stream {
   queueAt = 0;
   queuedBytes = 0;
   wantsDrain = false;
-  /** The trailers to send after the queued data. */
   trailers: Buffer | null = null;
 
   constructor(id: number, { contentLength }: RequestHead, receiveWindow: number) {

@@ -37,15 +37,11 @@ export class Streams {
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
   readonly #open = new ByNumber<Stream>();
-  /** The same streams as `#open`, in a form that can be iterated. */
   readonly #roster = new Roster<Stream>();
   /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
   #hasSkippedIds = false;
-  /**
-   * Until the client acknowledges our SETTINGS, it may assume the default window size, and so may exceed our smaller
-   * window by this much.
-   */
+  /** How far the client may exceed a stream's window until it acknowledges the smaller size in our SETTINGS. */
   #windowSlackBytes: number;
 
   constructor(options: StreamsOptions) {
@@ -80,7 +76,6 @@ export class Streams {
     this.#close(stream);
   }
 
-  /** Raises the stream's receive window to `bytes`. */
   grant(stream: Stream, bytes: number): void {
     if (bytes <= stream.receiveWindow || stream.hasRequestEnded || stream.isClosed) return;
     this.#writer.word(FRAME.windowUpdate, stream.id, bytes - stream.receiveWindow);
@@ -176,7 +171,6 @@ export class Streams {
     stream.listener?.onData(bytes, from, to, isEnd);
   }
 
-  /** Returns undefined if the stream has closed, and throws if it was never opened. */
   #find(id: number): Stream | undefined {
     if (id > this.lastId || id % 2 === 0)
       throw new ConnectionError(ERROR.protocol, `a frame came for stream ${id}, which has not begun`);

@@ -66,10 +66,7 @@ function getOf(request: RangeRequest): TxnGet {
     : { ...get, extra: { revision, sortBy, countAll } };
 }
 
-/**
- * Returns a cheap get that replaces an operation on an empty range. Its result is ignored, but it still fails if
- * `revision` is compacted or in the future.
- */
+/** Returns a cheap get that replaces an operation on an empty range, so that `revision` is still validated. */
 function placeholder(key: Uint8Array, revision: number): TxnGet {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key), countOnly: true };
   return revision === 0 ? get : { ...get, extra: { revision, sortBy: "key", countAll: false } };

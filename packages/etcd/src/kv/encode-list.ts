@@ -65,7 +65,6 @@ function sizeOf(value: Id): number {
   return bytes;
 }
 
-/** Writes a tag and a varint, and returns the offset after them. */
 function writeField(target: Buffer, from: number, tag: number, value: Id): number {
   let at = from;
   let rest = value;

@@ -166,7 +166,6 @@ function refuseAfterWrite(member: LocalMember, revision: number, error: unknown)
   return refuse(ownError(STATUS.unknown, text));
 }
 
-/** A read-only transaction does not go through the log. */
 function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<CommandResult> {
   return caller.read({
     linearizable,

@@ -46,7 +46,6 @@ export function checkTxn(request: TxnRequest, operationsMax: number, limits: Lim
   if (countChecked(request, operationsMax, limits, 1) > limits.operationsInTxn) refuse(TOO_MANY_OPERATIONS);
 }
 
-/** Validates a transaction, and returns its total number of compares and operations. */
 function countChecked(request: TxnRequest, operationsMax: number, limits: Limits, depth: number): number {
   const { compare, failure, success } = request;
   const longest = Math.max(compare.length, success.length, failure.length);

@@ -25,7 +25,6 @@ interface Renewal {
 export class KeepAlives {
   readonly #member: LocalMember;
   readonly #waiting: Renewal[] = [];
-  /** The latest unanswered renewal of each lease. */
   readonly #unanswered = new Map<Id, Renewal>();
   #isBusy = false;
 

@@ -47,7 +47,6 @@ export function leaseRoutes(member: LocalMember): Route[] {
   ];
 }
 
-/** If `id` is 0, the cluster chooses the ID. */
 export async function grant(caller: Caller, id: Id, ttlSeconds: number): Promise<{ ID: Id; TTL: number }> {
   const { member } = caller;
   refuseUnderAlarm(member, true);

@@ -30,7 +30,6 @@ export function alarmsOf(member: LocalMember, { diskFull, hashAlarm }: FoundAlar
   return [...raised, ...found.filter(isNew).map((alarm) => ({ memberID: member.id, alarm }))];
 }
 
-/** Returns the alarms that were listed, raised or disarmed. */
 export async function serveAlarm(caller: Caller, request: AlarmRequest): Promise<AlarmMember[]> {
   const { member } = caller;
   const { action, alarm: type, memberID } = request;

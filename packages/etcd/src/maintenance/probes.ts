@@ -8,7 +8,6 @@ import type { HealthProbe } from "./health.js";
 const READ_MS = 1_000;
 const PATH = /^\/(livez|readyz)(?:\/(\w+))?$/;
 
-/** Returns the reason for a failure, or null if the check passes. */
 type Check = (query: URLSearchParams) => string | null | Promise<string | null>;
 
 /** Serves `/livez` and `/readyz` with the same checks, names and responses as etcd 3.6. */
@@ -49,7 +48,6 @@ export class Probes {
     };
   }
 
-  /** Returns null if `path` is not a probe path. */
   answer(path: string, query: URLSearchParams): Promise<ProbeAnswer> | null {
     const [, probe = "", only] = PATH.exec(path) ?? [];
     const all = [...(this.#checks[probe] ?? [])];

@@ -1,9 +1,6 @@
 /** Describes proto3 messages as tables from which TypeScript infers their types. The field names are etcd's. */
 
-/**
- * An exact 64-bit integer. It is a number if it is a safe integer, and a bigint otherwise. Each value thus has one
- * representation, so IDs can be compared with `===` and used as `Map` keys.
- */
+/** A 64-bit integer. It is a number whenever it is safe and a bigint otherwise, so equal IDs are always `===`. */
 export type Id = number | bigint;
 
 /** A message already encoded by `encode`. It can be used wherever a message of its type is expected. */

@@ -99,10 +99,7 @@ export class Authority implements Authenticator {
     return login instanceof Promise ? login.then(remember) : remember(login);
   }
 
-  /**
-   * Checks a ticket without waiting. Returns null if the ticket is invalid or this node has not caught up since it
-   * started. The client then sends a login request instead.
-   */
+  /** Like `ofTicket`, but returns null instead of waiting to catch up. The client then sends a login request. */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
     return this.#wasCurrent ? this.#checked(base, ticket) : null;
   }

@@ -11,7 +11,6 @@ import { NOT_ROOT, NO_LOGIN, denialOf } from "./refusals.js";
 /** The permission that a read requires: an access level, read access to a range, or a transaction's permissions. */
 export type ReadNeed = AccessLevel | KeyRange | Txn;
 
-/** Returns null for an anonymous login. */
 export function rightsOf(login: Login | undefined, users: UsersView): Rights | null {
   return users.rightsOf(login?.numberIn(users) ?? 0);
 }

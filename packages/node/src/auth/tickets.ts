@@ -38,10 +38,7 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/**
- * The signature covers the cluster ID. A cluster restored from a backup has the same keys as the original, and neither
- * must accept the other's tickets.
- */
+/** The cluster ID is signed too, because a cluster restored from a backup has the same keys as the original. */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

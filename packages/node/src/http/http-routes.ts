@@ -12,10 +12,8 @@ import { codeOf, forAnybody, nodeStatus } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
 import { VERSION } from "../base/version.js";
 
-/** How long `/ready` waits for a leader to confirm a read. */
 const READY_MS = 1_000;
 
-/** The allowed methods of each path. Paths that are not listed allow GET and HEAD. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
   "/v1/admin/resume-expiry": ["POST"],
@@ -29,7 +27,6 @@ export interface HttpRoutesOptions extends StatusSource {
   readonly snapshots: () => GroupSnapshots | null;
 }
 
-/** Returns the handler for plain HTTP requests on the client address. */
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
@@ -104,7 +101,6 @@ async function answer(
   }
 }
 
-/** Sends the refusal, if there is one, and returns whether it did. */
 function isRefused(response: ServerResponse, refusal: RequestRefusal | null): boolean {
   if (refusal === null) return false;
   const code = httpStatusOf(refusal);

@@ -4,7 +4,6 @@ import type { ProgressStatus, RaftStatus } from "raft-ts";
 
 export interface FollowersSource {
   readonly tickMs: number;
-  /** Returns the Raft status if this node is the leader, otherwise null. */
   readonly raft: () => RaftStatus | null;
   readonly nameOf: (serverId: string) => string;
 }

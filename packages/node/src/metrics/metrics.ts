@@ -41,7 +41,6 @@ export interface MetricsSource {
   readonly traffic: ClientTraffic;
   readonly timings: Timings;
   readonly proposed: () => number;
-  /** The number of range reads that are queued behind other reads. */
   readonly rangesWaiting: () => number;
   readonly tickMs: number;
   readonly historyKeepMs: number;
@@ -59,7 +58,6 @@ export interface MetricsSource {
 export interface NodeMetrics {
   /** Built on first use, because prom-client's default collectors wake the process a hundred times a second. */
   readonly registry: Registry;
-  /** Reports the current leader, or null if none is known. */
   readonly leaderSeen: (name: string | null) => void;
 }
 

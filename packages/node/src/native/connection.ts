@@ -36,7 +36,6 @@ import type { ThrottledSocket } from "../net/socket-throttle.js";
 import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
 
-/** How long the close handshake may take before the socket is destroyed. */
 const CUT_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
@@ -81,7 +80,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   #isTurnEndWanted = false;
   #answers = 0;
   #closed = false;
-  /** True while requests are queued in the inbox. */
   #isFull = false;
   /** True while the socket throttle has paused this connection so that others are read first. */
   #isHeld = false;
@@ -182,10 +180,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#closed;
   }
 
-  /**
-   * True if the client is reading its replies too slowly, so that its reads are refused. This starts at half of
-   * `limits.unreadBytes`, because at the full limit the client is disconnected.
-   */
+  /** True if the client's reads must be refused because too many replies are unread. */
   get isBehind(): boolean {
     const unsent = this.unsentBytes;
     return (

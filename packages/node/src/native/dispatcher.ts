@@ -39,7 +39,6 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly timings: Timings;
 }
 
-/** Routes each native-protocol request to the component that serves it. */
 export class NativeDispatcher {
   readonly #options: NativeDispatcherOptions;
   readonly #reads: Reads;

@@ -19,12 +19,8 @@ export class EventFanOut {
   /** Whether the client accepts frames that are addressed to several watches. */
   isShared = false;
   #deliveries: Delivery[] = [];
-  /** Maps an event to the latest delivery that begins with that event. */
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /**
-   * The index of each watch's latest delivery. A watch may join only a later delivery, or its events would be reordered
-   * (F6).
-   */
+  /** The index of each watch's latest delivery. To keep its events in order, a watch joins only later ones (F6). */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 

@@ -36,7 +36,6 @@ export interface InboxOptions {
   readonly owner: Throttled;
 }
 
-/** A decoded frame whose requests have not all been started. */
 interface OpenFrame {
   readonly session: SessionPlace | null;
   readonly requests: readonly ClientRequest[];

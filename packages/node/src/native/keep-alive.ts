@@ -21,7 +21,6 @@ export class KeepAlive {
   #readAtMessage = 0;
   #pings = 0;
   #unansweredPings = 0;
-  /** The payload of the client's latest unanswered ping. */
   #ping: Buffer | null = null;
 
   constructor(webSocket: WebSocket, socket: Socket) {
@@ -38,7 +37,6 @@ export class KeepAlive {
     this.#readAtMessage = this.#socket.bytesRead;
   }
 
-  /** Returns false if the client has sent too many unsolicited pongs. */
   heardPong(data: Buffer): boolean {
     if (this.#unansweredPings === 0) return this.#heardUnsolicited(data);
     this.#unansweredPings -= 1;

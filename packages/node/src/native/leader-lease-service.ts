@@ -60,10 +60,7 @@ function show(
     });
 }
 
-/**
- * Derives the lease settings from this leader's election timeout. A member with a shorter election timeout still honors
- * the full lease (R19).
- */
+/** Derives the lease from this leader's election timeout. All members honor it, whatever their own timeout (R19). */
 function leaseOf(
   { electionTimeoutMs, heartbeatMs }: Pace,
   marginPercent: number,

@@ -50,7 +50,6 @@ export class Outbox {
     this.#add(frame);
   }
 
-  /** Returns all buffered frames, each with its WebSocket header, and empties the outbox. */
   take(): { readonly frames: readonly Buffer[]; readonly bytes: number } {
     this.#encode();
     const taken = { frames: this.#frames, bytes: this.#framesBytes };

@@ -234,7 +234,6 @@ export class ConnectionGate {
     return "Web Pages Are Not Served";
   }
 
-  /** Returns why the connection's certificate is rejected, or null if the connection may proceed. */
   #certificateRefusal(socket: Socket): string | null {
     const { lines, onTurnedAway, wantsCertificates, who } = this.#options;
     const fault = wantsCertificates ? certificateFault(socket, who) : null;
@@ -249,7 +248,6 @@ export class ConnectionGate {
     for (const socket of this.#waiting) socket.destroy();
   }
 
-  /** Closes the connections whose clients are not reading their responses. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
     for (const [socket, activity] of this.#active) {
@@ -280,7 +278,6 @@ export class ConnectionGate {
     this.#active.delete(socket);
   }
 
-  /** Replaces the raw socket with its TLS socket in `#waiting`. */
   #secured(socket: Socket): void {
     for (const below of this.#waiting) {
       if (!wraps(below as Socket, socket)) continue;

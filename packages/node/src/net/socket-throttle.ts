@@ -1,9 +1,6 @@
 import { pauseAfterTurn } from "../pace/pause.js";
 
-/**
- * Once all sockets together have delivered this many bytes in one event-loop turn (about half a millisecond of work),
- * the heavy senders are paused.
- */
+/** Heavy senders are paused once all sockets together deliver this much in one turn (about 0.5 ms of work). */
 const TURN_BYTES = 512 * 1024;
 /** A socket that delivers at most this many bytes in a turn is never paused. */
 const SMALL_BYTES = 32 * 1024;

@@ -72,10 +72,7 @@ export class ClientState implements Caller, Reader {
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
-  /**
-   * True if the client's unread replies exceed half of `unreadBytesMax`, or exceed UNREAD_BYTES_MIN while `isCrowded`
-   * is true. The client's reads are then refused.
-   */
+  /** True if the client's reads must be refused because too many replies are unread. */
   get isBehind(): boolean {
     const { unsentBytes } = this.#client;
     const { isCrowded, unreadBytesMax } = this.options;

@@ -42,7 +42,6 @@ export async function prepareRootReset(
   }
 }
 
-/** Applies the pending reset, if the data directory had one at startup. */
 export class RootReset {
   readonly #dataDir: string;
   readonly #forwarder: Pick<Forwarder, "add">;

@@ -128,7 +128,6 @@ export class TestNodes {
     await this.#take(name)?.close();
   }
 
-  /** Simulates a crash of the node, if it is running. */
   async kill(name: string): Promise<void> {
     await this.#take(name)?.kill();
   }

@@ -57,7 +57,6 @@ export class FairQueue<Item extends Queued> {
     return this.#taken(branch.line.shift());
   }
 
-  /** Moves the item's branches to the back of the round-robin order. */
   passTurn(item: Item): void {
     let { forks } = this.#root;
     for (const key of pathOf(item)) {

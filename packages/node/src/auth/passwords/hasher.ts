@@ -1,9 +1,6 @@
 import { Worker } from "node:worker_threads";
 
-/**
- * Hashes passwords in a worker thread. Node's async `scrypt` would use libuv's thread pool, and could delay the
- * write-ahead log's fsync calls there (A7).
- */
+/** Hashes passwords in a worker thread. Async `scrypt` would delay the log's fsyncs in libuv's thread pool (A7). */
 export class Hasher {
   readonly #priority: "normal" | "yielding";
   #worker: Worker | null = null;

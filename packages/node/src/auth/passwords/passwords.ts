@@ -57,10 +57,7 @@ interface Job extends PasswordRequest {
 export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
-  /**
-   * A second hasher, which runs at low priority. One worker cannot do both jobs, because a thread that has lowered its
-   * priority cannot raise it again.
-   */
+  /** A low-priority hasher. It needs its own worker, since a thread cannot raise its priority after lowering it. */
   readonly #yielding: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
@@ -150,10 +147,7 @@ export class Passwords {
     return null;
   }
 
-  /**
-   * Returns the digest for `#proven`. The password is the HMAC message, because an HMAC key would be padded with zero
-   * bytes, which would give "pw" and "pw\0" the same digest.
-   */
+  /** Returns the digest for `#proven`. Unlike scrypt, it distinguishes passwords by their trailing zero bytes. */
   #digestOf(password: Uint8Array): Buffer {
     return createHmac("sha256", this.#digestKey).update(password).digest();
   }

@@ -51,10 +51,7 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/**
- * Returns a setting whose hashing time is the time of `costly` minus the time of `cheap`. Returns null if that
- * difference is negligible.
- */
+/** Returns a setting whose hashing time is that of `costly` minus that of `cheap`, or null if that is about 0. */
 export function settingForDifference(costly: string, cheap: string): string | null {
   const setting = parse(costly);
   const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(costly)));

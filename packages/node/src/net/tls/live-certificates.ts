@@ -29,7 +29,6 @@ export class LiveCertificates {
   /** The files' fingerprint at the last check. */
   #seen: string;
   #checkedAtMs = 0;
-  /** The warnings that have been logged and still apply. */
   #warnings: readonly string[] = [];
 
   private constructor(files: CertificateFiles, advertisedHost: string, checkMs: number, logger: Logger) {
@@ -81,7 +80,6 @@ export class LiveCertificates {
     return this.#server;
   }
 
-  /** Checks the files for changes, at most once per `checkMs`. Call this periodically. */
   look(nowMs: number): void {
     if (nowMs - this.#checkedAtMs < this.#checkMs) return;
     this.#checkedAtMs = nowMs;

@@ -34,7 +34,6 @@ export interface HandshakeFailure {
   readonly why: string;
 }
 
-/** Returns null if the error is not a TLS error. */
 export function handshakeFailure(error: NodeJS.ErrnoException): HandshakeFailure | null {
   const { code = "", message } = error;
   if (!/^ERR_(?:SSL|TLS)_/.test(code)) return null;
@@ -49,7 +48,6 @@ export function handshakeFailure(error: NodeJS.ErrnoException): HandshakeFailure
   return { kind, why: `${kind}: ${what}` };
 }
 
-/** Returns true if the bytes that failed to parse as HTTP are the start of a TLS handshake. */
 export function isTlsHandshake(error: Error): boolean {
   return (error as { readonly rawPacket?: Uint8Array }).rawPacket?.[0] === TLS_HANDSHAKE;
 }

@@ -36,10 +36,7 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /**
-   * Calls `onApplied` once this node has applied all writes that it has acknowledged, or once no leader is known. Calls
-   * `onLate` instead if the deadline passes first.
-   */
+  /** Calls `onApplied` once all acknowledged writes are applied here or no leader is known, or `onLate` on timeout. */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();

@@ -22,10 +22,7 @@ export interface ForwardConnectionOptions extends ForwardHandlerOptions {
   readonly onAnswers: (member: ForwardConnection) => void;
 }
 
-/**
- * The leader's end of a connection on which another member forwards calls. The results produced in one event-loop turn
- * are sent back in one frame.
- */
+/** The leader's end of a connection on which a member forwards calls. Results are batched per event-loop turn. */
 export class ForwardConnection implements ForwardingMember {
   readonly #options: ForwardConnectionOptions;
   readonly #back: ReplyChannel;
@@ -34,7 +31,6 @@ export class ForwardConnection implements ForwardingMember {
     (message) => new ProtocolError(`the forwarded writes are malformed: ${message}`),
   );
   #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
-  /** Measures the encoded size of `#results`. */
   readonly #counter = new ByteWriter(null, 0);
   #replies: WireReply[] = [];
 

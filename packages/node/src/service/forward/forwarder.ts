@@ -114,7 +114,6 @@ export class Forwarder {
     this.#endRest();
   }
 
-  /** Handles a lost connection to `member`: the calls sent over it will never be answered. */
   wayLost(member: string): void {
     this.#giveUpCopies((call) => call.sentTo === member);
   }

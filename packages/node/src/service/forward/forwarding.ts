@@ -75,7 +75,6 @@ export class Forwarding implements ForwardEnds {
       await delay(DRAIN_POLL_MS);
   }
 
-  /** Fails this node's pending calls, and sends the remaining answers to other members. */
   stop(): void {
     this.forwarder.stop();
     this.#flush();

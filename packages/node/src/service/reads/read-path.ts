@@ -246,7 +246,6 @@ class Attempt implements ReadRequest, ReadContext {
   }
 }
 
-/** Returns true if the client received a large reply recently, or has had no reply yet. */
 function mayReadMuch({ largeAnswerAtMs }: Reader): boolean {
   if (largeAnswerAtMs === null) return true;
   return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;

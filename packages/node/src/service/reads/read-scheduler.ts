@@ -4,7 +4,6 @@ import { pauseAfterTurn } from "../../pace/pause.js";
 /** Other clients count as active for this long after their last request. */
 const OTHERS_MS = 100;
 
-/** Started reads are removed from a queue in batches of at least this size. */
 const BEGUN_MAX = 64;
 
 /** One connection's reads in arrival order. The reads before `next` have started. */
@@ -51,7 +50,6 @@ export class ReadScheduler<Owner extends object> {
     return waiting;
   }
 
-  /** Returns false if the owner's queue is full. */
   add(owner: Owner, read: () => Promise<void>): boolean {
     let queue = this.#queues.get(owner);
     if (queue === undefined) {

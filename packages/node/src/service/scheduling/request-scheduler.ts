@@ -55,7 +55,6 @@ export class RequestWindow {
   #bytes = 0;
   #isBusy = false;
   #isThrottled = false;
-  /** The number of requests in progress that went through the throttle. */
   #throttled = 0;
 
   constructor(scheduler: RequestScheduler, busyChanged: (change: 1 | -1) => void) {

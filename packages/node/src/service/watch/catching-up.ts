@@ -8,10 +8,7 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 const EVENTS_PER_TURN = 1_024;
-/**
- * Matching changes to watchers checks the clock after this many changes, and yields after MATCHING_TURN_MS. It must
- * yield because one transaction can contain 100,000 changes (C5).
- */
+/** `#wantedBy` checks whether to yield after this many changes. One transaction can contain 100,000 (C5). */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
 /**

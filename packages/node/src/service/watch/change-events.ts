@@ -12,7 +12,6 @@ export class ChangeEvents {
   readonly #store: Pick<Store, "get">;
   readonly #kept = new Map<Change, EncodedEvent>();
   readonly #keptWithPrevious = new Map<Change, EncodedEvent>();
-  /** The caches of `decoded`, without and with previous values. They are created on first use. */
   #decoded: readonly [Map<Change, WatchEvent>, Map<Change, WatchEvent>] | null = null;
   #keptBytes = 0;
 

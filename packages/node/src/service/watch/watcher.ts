@@ -55,15 +55,11 @@ export class Watcher {
   readonly #wantPrevious: boolean;
   readonly #unsentBytesMax: number;
   state: WatcherState = "live";
-  /**
-   * The position of the first undelivered change: its revision, and its index within that revision. The position is not
-   * advanced while the watcher is live.
-   */
+  /** The revision of the first undelivered change, and its index in that revision. Not updated while live. */
   #revision: number;
   #sub = 0;
   /** The latest revision that the client has received in an event or a progress mark. */
   #reportedRevision: number;
-  /** True if events have been sent since the last progress check. */
   #hasSent = false;
 
   /**

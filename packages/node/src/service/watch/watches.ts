@@ -81,7 +81,6 @@ export class Watches {
     return this.#size;
   }
 
-  /** The number of watches that have not reached the published revision. */
   get behind(): number {
     let blocked = 0;
     for (const watchers of this.#blocked.values()) blocked += watchers.size;
@@ -96,7 +95,6 @@ export class Watches {
     return this.#published;
   }
 
-  /** Returns the revision up to which the watcher has received every event. */
   seenThrough(watcher: Watcher): number {
     return watcher.state === "live" ? this.#delivered : watcher.revision - 1;
   }
@@ -301,7 +299,6 @@ export class Watches {
     this.#ended(watcher);
   }
 
-  /** Finishes removing a watcher. The caller has already removed it from the list for its state. */
   #ended(watcher: Watcher): void {
     watcher.state = "ended";
     this.#progress.remove(watcher);

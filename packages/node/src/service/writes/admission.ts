@@ -25,7 +25,6 @@ const WAITING_BYTES = 16 * 1024 * 1024;
 export interface WriteAdmissionOptions {
   /** The node's limit on bytes of writes in flight. It is at least the size of the largest write (C2). */
   readonly limitBytes: number;
-  /** Returns null until the group is open. */
   readonly group: () => Group | null;
   readonly serving: () => ServingGroup | null;
   readonly space: WriteSpace;
