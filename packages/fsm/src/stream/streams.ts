@@ -28,10 +28,7 @@ export class Streams {
   /** The number of records that this replica has appended since it was opened. Not replicated. */
   appended = 0;
   readonly vacated = new VacatedNames();
-  /**
-   * The names of streams about to be created whose key range `isOccupied` found free of keys and tombstones. The set
-   * compares buffers by identity, so a finding applies only to the command whose name buffer was checked.
-   */
+  /** New streams whose key range was found empty. The key is the command's own name buffer, so no finding is reused. */
   readonly foundBlank = new WeakSet<Uint8Array>();
 
   /** Includes streams that are being deleted. */

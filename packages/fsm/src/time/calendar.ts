@@ -4,10 +4,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command } from "../command/command.js";
 import { HistoryAges } from "./history-ages.js";
 
-/**
- * Two wall clocks agree if they differ by at most this much. The same amount is subtracted from each measured gap (see
- * `Calendar`), so that clock skew cannot expire anything early.
- */
+/** The tolerated skew between wall clocks. Measured downtime is reduced by this much, so nothing expires early. */
 export const CLOCK_TOLERANCE_MS = 1_000;
 
 /**
