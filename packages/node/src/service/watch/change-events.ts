@@ -49,10 +49,7 @@ export class ChangeEvents {
     this.#keptBytes = 0;
   }
 
-  /**
-   * Returns the key's value before the change, or null. The read uses `revision - 1` rather than `previousRevision`,
-   * because `previousRevision` may already be below the compaction floor.
-   */
+  /** Returns the key's previous value. It reads at `revision - 1`, because `previousRevision` may be compacted. */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {

@@ -25,10 +25,7 @@ export interface WatchSetOptions {
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;
-  /**
-   * Keyed by the protocol's watch ID. Each watcher also has an internal ID, because the protocol may reuse its ID
-   * before a cancelled watcher has been removed from `Watches`.
-   */
+  /** Keyed by the protocol's watch ID. The protocol may reuse an ID, so each watcher also has an internal ID. */
   readonly #watchers = new Map<number, Watcher>();
   #lastId = 0;
   #closed = false;
