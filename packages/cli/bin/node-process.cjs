@@ -20,6 +20,22 @@ function tuning(/** @type {NodeJS.ProcessEnv} */ env, /** @type {readonly string
   };
 }
 
+/** Returns true if the caller passed a descriptor beyond the standard three. Node.js would close it at the restart. */
+function hasInheritedDescriptor() {
+  const namesOne = (/** @type {string | undefined} */ text) => /\/(?:dev|proc\/self)\/fd\//.test(text ?? "");
+  if (process.argv.some(namesOne) || Object.values(process.env).some(namesOne)) return true;
+  // Node.js itself has opened only pipes and event descriptors so far.
+  for (let fd = 3; fd < 64; fd += 1) {
+    try {
+      const stats = require("node:fs").fstatSync(fd);
+      if (stats.isFile() || stats.isDirectory() || stats.isSocket()) return true;
+    } catch {
+      // The descriptor is not open.
+    }
+  }
+  return false;
+}
+
 /** Replaces this process with a tuned one that has the same pid. That needs Node.js 22.15 or later. */
 function restartTuned() {
   const { argv, execArgv, execPath, platform, versions } = process;
@@ -28,6 +44,7 @@ function restartTuned() {
   const { env, options } = tuning(process.env, execArgv);
   // Only the options decide, because glibc may remove its variable, and the process would restart forever.
   if (options.length === 0 || !(process.permission?.has("child") ?? true)) return;
+  if (hasInheritedDescriptor() || !require("node:worker_threads").isMainThread) return;
   process.execve(execPath, [execPath, ...options, ...execArgv, ...argv.slice(1)], env);
 }
 

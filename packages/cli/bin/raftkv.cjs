@@ -3,7 +3,9 @@
 // and the log's fsync share the pool, and the default of four threads is too few for both (J).
 "use strict";
 process.env.UV_THREADPOOL_SIZE ??= "8";
-if (process.argv[2] === "node" && process.argv[3] === "start") require("./node-process.cjs").restartTuned();
+// A launcher that loads this file must not run a second time.
+if (require.main === module && process.argv[2] === "node" && process.argv[3] === "start")
+  require("./node-process.cjs").restartTuned();
 // In a source checkout, an interactive `raftkv` first waits for the build, or repairs it. Programs that run this file
 // by its path skip that step.
 const beforeCommand = `${__dirname}/../../../scripts/checkout/before-command.mjs`;

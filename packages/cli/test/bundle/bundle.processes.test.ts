@@ -1,3 +1,5 @@
+import { execFileSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -69,6 +71,16 @@ describe("the bundled command", () => {
     expect([code, starts.length]).to.deep.equal([0, 2]);
     expect(starts[1]?.slice(1, 3)).to.deep.equal([starts[0]?.[1], "--max-semi-space-size=4"]);
     expect(starts[1]?.[3]).to.contain("glibc.malloc.trim_threshold");
+  });
+
+  it("does not restart a node that has inherited a file, which the restart would close", async function () {
+    if (!("execve" in process)) this.skip();
+    const bin = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
+    const env = { ...process.env, ...preloading("console.log('START');") };
+    const line = ['exec "$0" "$1" node start --help 3<"$1"', process.execPath, bin];
+    expect(execFileSync("sh", ["-c", ...line], { env, encoding: "utf8" }).match(/^START/gm)).to.have.length(
+      1,
+    );
   });
 
   it("has the whole node in the entry file, so that a running node survives an upgrade of the bundle", () => {

@@ -8,6 +8,8 @@ const SHARES: Partial<Record<KnobName, number>> = {
   storeCacheBytes: 1 / 16,
   walMemtableBytes: 1 / 64,
 };
+/** From this memory limit on, the usual defaults fit, so a node keeps the defaults that earlier versions had. */
+const USUAL_FROM_BYTES = 2048 * MIB;
 const MEMTABLE_SHARE = 1 / 16;
 const BLOCK_CACHE_SHARE = 1 / 64;
 /** From this memory limit on, the two shares above would be at least the store's defaults, so the defaults are used. */
@@ -35,7 +37,7 @@ export function isMemoryTight(): boolean {
 export function defaultOf(name: KnobName): number {
   const share = SHARES[name];
   const usual = KNOBS[name].default;
-  if (share === undefined) return usual;
+  if (share === undefined || limitBytes() >= USUAL_FROM_BYTES) return usual;
   return Math.min(
     usual,
     Math.floor((isMemoryTight() ? Math.min(share, TIGHT_SHARE_MAX) : share) * limitBytes()),

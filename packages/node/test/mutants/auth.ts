@@ -5,7 +5,7 @@ import type { Mutant } from "@raftkv/kit";
 export const AUTH: readonly Mutant[] = [
   mutantsIn("native/auth-service.ts", "auth/operations")("A1", "changes of members are for any user", [
     "const need = accessLevelFor(op);",
-    "const need = accessLevelFor(op === Op.memberChange ? Op.leaseList : op);",
+    'const need = accessLevelFor(op) === "root" && "change" in request ? "login" : accessLevelFor(op);',
   ]),
   mutantsIn("auth/http-guard.ts", "auth/operations")("A1", "a snapshot is for any user", [
     "(listed as AccessLevel)",

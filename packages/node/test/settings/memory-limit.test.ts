@@ -43,7 +43,7 @@ describe("Under a memory limit", () => {
   });
 
   // The first three are what Node.js reports without a cgroup, and in a cgroup (v1, v2) that has no limit.
-  for (const bytes of [0, 2 ** 63 - 4_096, 2 ** 64, 8_192 * MIB]) {
+  for (const bytes of [0, 2 ** 63 - 4_096, 2 ** 64, 2_048 * MIB]) {
     it(`of ${bytes} bytes the usual defaults stay`, () => {
       limitTo(bytes);
       expect(parsed()).to.include(USUAL);
