@@ -79,7 +79,7 @@ async function buildParser(
       .alias("help", "h")
       .version(version())
       .epilogue(exitCodeHelp())
-      // A usage error needs only the first line of the help text, so wrapping it would waste time.
+      // The help text is wrapped only if it will be shown. A usage error uses just its first line.
       .wrap(asksForHelp(args) ? helpColumns() : null)
       .exitProcess(false)
   );
@@ -137,7 +137,6 @@ function hintFor(command: string, unknown: string): string | null {
   return command === "raftkv lock" && isWord ? "; COMMAND goes after --: raftkv lock NAME -- COMMAND…" : null;
 }
 
-/** Returns the subcommands that a help text lists. */
 function listedCommands(command: string, help: string): readonly string[] {
   return [...help.matchAll(new RegExp(`^ +${command} ([\\w-]+)`, "gm"))].map((match) => match[1] ?? "");
 }

@@ -1,7 +1,6 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "./context.js";
 
-/** A command's entry in the top-level help text. */
 export interface Heading {
   /** The command's name and positional arguments, in yargs syntax. */
   readonly usage: string;

@@ -13,7 +13,6 @@ export interface Context extends Output {
 /** Runs a command and returns its exit code, which is an `ExitCode` for every command except `lock`. */
 export type Action = () => Promise<number>;
 
-/** Receives the action of the parsed command. */
 export interface Chosen {
   action: Action | null;
   /** The arguments after `--`. `lock` runs them as a command, and other commands treat them as keys and values. */

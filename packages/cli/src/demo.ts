@@ -72,7 +72,6 @@ async function findLeader(): Promise<string> {
   return leader ?? fail("there is no leader");
 }
 
-/** Checks that all nodes are reachable and have the same applied index and hash. */
 async function haveConverged(): Promise<boolean> {
   const rows = await readNodeRows(endpoints(), { timeoutMs: PROBE_TIMEOUT_MS, hash: true });
   const states = rows.map(({ status }) => (status === null ? null : `${status.appliedIndex} ${status.hash}`));
@@ -122,7 +121,6 @@ async function demo(): Promise<void> {
   tell("Every replica holds the same bytes: the hashes are equal.");
 }
 
-/** Stops the nodes and deletes their directory, whether or not the demo succeeded. */
 async function cleanUp(): Promise<void> {
   process.stdout.write("\n$ raftkv cluster stop\n");
   await runCommandLine(["cluster", "stop"], context);

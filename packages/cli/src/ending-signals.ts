@@ -16,7 +16,6 @@ function endUnlessHandled(signal: NodeJS.Signals): void {
   if (!hasHandler(signal)) endBy(signal);
 }
 
-/** Checks whether the running command has its own handler for the signal. */
 export function hasHandler(signal: NodeJS.Signals): boolean {
   return process.listeners(signal).some((listener) => listener !== endUnlessHandled);
 }

@@ -38,7 +38,6 @@ export function endLine(
   return `${JSON.stringify({ end: true, keys, ...further })}\n`;
 }
 
-/** Formats the counts as `2 keys` or `2 keys and 1 stream with 5 records`. */
 export function contentsOf(counts: Omit<FurtherCounts, "leftOut"> & { readonly keys: number }): string {
   const streams = ` and ${counted(counts.streams, "stream")} with ${counted(counts.records, "record")}`;
   return counted(counts.keys, "key") + (counts.streams === 0 ? "" : streams);

@@ -81,7 +81,10 @@ export class Appender {
   #reporting: Batch | null = null;
   #unanswered = 0;
   #waiters: Waiter[] = [];
-  /** Appends made inside a callback. They are admitted first, since `#waiters` may be waiting for it to return. */
+  /**
+   * Appends that were made inside a callback and wait for room in the pipeline. They are admitted before `#waiters`,
+   * because room for `#waiters` may appear only after the callback has returned.
+   */
   #callbackWaiters: Waiter[] = [];
   #failure: RaftKvError | null = null;
   #closed = false;
@@ -97,8 +100,9 @@ export class Appender {
 
   /**
    * Appends a batch. With a callback, the promise resolves once the batch is accepted, which is immediate unless the
-   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result,
-   * in batch order. If `append` is called inside a callback, the result skips that order, which avoids a deadlock.
+   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result
+   * after the callbacks of all earlier batches have run. Inside a callback that wait would deadlock, so there the
+   * promise resolves as soon as the reply arrives.
    *
    * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
    * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
@@ -205,7 +209,11 @@ export class Appender {
     });
   }
 
-  /** Answered batches whose callbacks have not started also limit outside callers, which provides backpressure. */
+  /**
+   * Returns whether another batch may be sent. At most `pipelineSize` batches may be unanswered. A caller outside a
+   * callback must also wait while `pipelineSize` answered batches are waiting for their callbacks, so that slow
+   * callbacks slow down the producer.
+   */
   #hasRoom(isInside: boolean): boolean {
     if (this.#unanswered >= this.pipelineSize) return false;
     return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;

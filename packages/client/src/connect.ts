@@ -40,7 +40,8 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         finder.otherClusters.connected();
         resolve();
       };
-      // Wait one event-loop turn, because a stalled process may not yet have read a reply that arrived in time.
+      // Before giving up on the other endpoints, wait one more event-loop turn. If this process was stalled, their
+      // replies may have arrived in time but not been read yet.
       const afterReading = (): void => {
         lastLook = setImmediate(succeed);
       };

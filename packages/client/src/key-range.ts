@@ -76,7 +76,7 @@ export function checkRangeFields(keys: Bytes | Range): void {
   if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
 
-/** Rejects `limit` on a range deletion. A mere warning would come after the whole range had been deleted. */
+/** Rejects `limit`, which a range deletion does not support. With only a warning, all keys would be deleted. */
 export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
   const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
@@ -89,7 +89,11 @@ function hasFields(keys: Bytes | Range): keys is Range {
   return typeof keys === "object" && keys !== null && !isBytes(keys) && !Array.isArray(keys);
 }
 
-/** Tolerates extra fields, such as a route's. Rejects misspelled ones, since a range without `end` is unbounded. */
+/**
+ * Checks the fields of a range other than `prefix`, `start` and `end`. Unrelated fields are tolerated, so that a route
+ * from the catalog can be passed as a range. A misspelled field is rejected: with `edn` for `end`, the range would have
+ * no upper bound.
+ */
 function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
   if (has("prefix") && (has("start") || has("end")))

@@ -21,7 +21,7 @@ export interface KeyValueJson extends KeyMetadata {
 
 /** A key, its value and its metadata at one revision. */
 export class KeyValue<K extends Bytes = Bytes> {
-  /** The key, as a string if the request used a string. A key from a range read may share memory, like `value`. */
+  /** The key, as a string if the request used a string. Like `value`, it may be a view into a shared buffer. */
   readonly key: K;
   /**
    * The value. Values from a range read share a buffer with a few others, like small Node.js Buffers. The value of a

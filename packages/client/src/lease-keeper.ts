@@ -44,7 +44,8 @@ export class LeaseKeeper {
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
     if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
-    // The grant was slow, perhaps because of an election. Renew the lease now, before it counts as lost.
+    // The grant was so slow, perhaps because of an election, that the lease will soon count as lost. `attach` renews
+    // the lease before returning it.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
     return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
   }

@@ -119,7 +119,7 @@ export class Lease {
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** Sets two timers: one renews the lease after a third of the TTL, the other reports it lost at the margin. */
+  /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
   #rearm(): void {
     this.#clear();
     const leftMs = this.#untilMs - performance.now();

@@ -66,7 +66,7 @@ export interface PutFields {
   readonly ttlSeconds?: number | undefined;
   /** Includes the key's previous entry in the result. */
   readonly previous?: boolean;
-  /** Allows a key that has the form of a stream's chunk key, provided that no such stream exists. */
+  /** Allows a key that looks like the internal keys that hold a stream's records, if no such stream exists. */
   readonly anyKey?: boolean;
 }
 
@@ -205,7 +205,8 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   const { anyKey, lease, ttlSeconds } = fields;
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    // In 0.1.0 `put` had no ttlSeconds, so an older program may reuse the options object of its lease for `put`.
+    // This only warns, for compatibility. In 0.1.0 `put` ignored ttlSeconds, so a program written for that version may
+    // pass one options object to both `lease` and `put`.
     warnOfOption("ttlSeconds is ignored for a key with a lease: give only one of them");
     ttlMs = 0;
   }

@@ -65,7 +65,7 @@ function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: 
   return text.length === length ? text : null;
 }
 
-/** Reads a number as an int32 if it fits. V8 stores an int32 inline, but allocates a heap object for a float. */
+/** Returns `numbers[at]` as an int32 if it fits, because V8 would allocate a heap object to store a float. */
 function wholeAt(numbers: Float64Array, at: number): number {
   const number = numbers[at] as number;
   const whole = number | 0;

@@ -98,7 +98,7 @@ export class ByNumber<T extends object> {
   }
 }
 
-/** The product's low bits are dropped, because they depend only on the number's low bits. */
+/** Returns the first slot to probe. The product's low 12 bits are dropped, because they are poorly mixed. */
 function homeOf(number: number, mask: number): number {
   return (Math.imul(number, SPREAD) >>> 12) & mask;
 }

@@ -1,5 +1,7 @@
-// A key's lease number is an ordinary lease id below 2^51, the key's own expiry time from 2^51 on, or the hash of a
-// large lease id from 2^52 on. See docs/internals/command-format.md.
+// Every key stores one "lease number". Its range says what it means (see docs/internals/command-format.md):
+// - below 2^51: an ordinary lease id.
+// - from 2^51 to below 2^52: the expiry time of a key that has its own TTL instead of a lease.
+// - from 2^52 on: the hash of a client-chosen 64-bit lease id that does not fit in the first range.
 
 const DUE_MARKS_FROM = 2 ** 51;
 const HANDLES_FROM = 2 ** 52;

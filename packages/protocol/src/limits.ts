@@ -4,7 +4,7 @@ import { RaftKvError } from "./errors.js";
 export interface Limits {
   /** The size of one message in either direction. It must fit the largest request. */
   readonly frameBytes: number;
-  /** The number of requests and nested operations in one message. One request may always reach `operationsInTxn`. */
+  /** The number of requests and nested operations in one message. A lone transaction may have `operationsInTxn`. */
   readonly frameRequests: number;
   readonly keyBytes: number;
   readonly valueBytes: number;

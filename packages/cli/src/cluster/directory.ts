@@ -8,7 +8,6 @@ export const DEFAULT_DIRECTORY = ".raftkv";
 const FILE = "cluster.json";
 const FORMAT = 1;
 
-/** A node of a local cluster, as recorded in `cluster.json`. */
 export interface ClusterNode {
   readonly name: string;
   /** The address for clients and HTTP. */

@@ -8,7 +8,6 @@ import { signalNode, waitUntilGone } from "./running.js";
 const DEADLY: readonly NodeJS.Signals[] = ["SIGKILL", "SIGTERM", "SIGINT", "SIGQUIT", "SIGABRT"];
 const GONE_LIMIT_MS = 10_000;
 
-/** Parses a signal given as `SIGKILL`, `KILL`, `kill` or `9`. */
 export function parseSignal(text: string): NodeJS.Signals {
   const names = Object.keys(constants.signals) as NodeJS.Signals[];
   const wanted = text.trim().toUpperCase();

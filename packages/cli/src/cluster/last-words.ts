@@ -52,7 +52,6 @@ function readFrom(path: string, from: number): string {
   }
 }
 
-/** Returns the last lines that follow byte `from`, or none if the log is unreadable. */
 function linesFrom(path: string, from: number): readonly string[] {
   try {
     return readFrom(path, from)

@@ -10,8 +10,9 @@ const LISTEN_STATE = "0A";
 const COMMAND_CHARACTERS_MAX = 40;
 const FREE_PORT_TRIES = 50;
 /**
- * This range is below Linux's ephemeral ports, so an outgoing connection cannot take a port before the node binds it.
- * It is also below the range of `freePorts` in @raftkv/node, so tests do not take the ports of a stopped cluster.
+ * Free ports are picked from this range. It is below Linux's ephemeral ports, so an outgoing connection cannot take a
+ * port before the node binds it. It is also below the range of `freePorts` in @raftkv/node, so tests do not take the
+ * ports of a stopped cluster.
  */
 const FREE_PORT_FROM = 14_000;
 const FREE_PORT_TO = 20_000;
@@ -74,7 +75,6 @@ export function portHolder(port: number): string | null {
   return command === null ? `pid ${pid}` : `pid ${pid} (${shortCommand(command)})`;
 }
 
-/** An address that a node needs, and its purpose for error messages. */
 export interface WantedPort {
   readonly address: string;
   readonly purpose: string;

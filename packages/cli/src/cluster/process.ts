@@ -59,7 +59,6 @@ export function nodeProcessState(pid: number, dataDir: string): NodeProcessState
   return ` ${commandLine} `.includes(` node start --data-dir ${dataDir} `) ? "running" : "gone";
 }
 
-/** Sends a signal, and ignores the error if the process has already exited. */
 export function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);

@@ -8,7 +8,6 @@ function stateOf(directory: string, { name, pid }: ClusterNode): NodeProcessStat
   return pid === null ? "gone" : nodeProcessState(pid, nodeDirectory(directory, name));
 }
 
-/** Checks that the node's recorded process exists and really is that node. */
 export function isRunning(directory: string, node: ClusterNode): boolean {
   return stateOf(directory, node) === "running";
 }

@@ -11,7 +11,6 @@ import type { Environment } from "./node-environment.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));
 
-/** A node process that this process has spawned. */
 export interface StartedNode {
   readonly name: string;
   /** Null if spawning failed, which `ended` reports shortly afterwards. */
@@ -31,7 +30,7 @@ function rawOptions(directory: string, state: ClusterState, node: ClusterNode) {
   return {
     name: node.name,
     dataDir: nodeDirectory(directory, node.name),
-    // A directory is initialized only once (R25). If it was wiped since then, the start must fail.
+    // Only a node's first start may initialize its directory (R25). A later start must fail if the data is gone.
     init: !node.created,
     listenClient: node.client,
     listenPeer: node.peer,
@@ -53,7 +52,6 @@ export async function readNodeOptions(
   return parseNodeOptions(rawOptions(directory, state, node), env);
 }
 
-/** Starts the node as a detached process whose output goes to its log file. */
 export function spawnNode(
   directory: string,
   state: ClusterState,
@@ -93,7 +91,8 @@ export function describeEnding({ code, signal }: Ending): string {
     return "killed by SIGBUS, probably because a store file is unreadable: check the disk; the next start reports the file, and repairs the store if other members are running";
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
-  // Codes 1 and 3 to 5 have a meaning only for client commands. From a node, 1 means that Node.js crashed.
+  // Exit codes 1 and 3 to 5 have their documented meaning only for client commands, so they get no description here. A
+  // node that exits with 1 has crashed.
   const meaning = code === EXIT.usage || code >= EXIT.notYet ? exitMeaning(code) : null;
   return meaning === null ? `exit code ${code}` : `exit code ${code}: ${meaning}`;
 }

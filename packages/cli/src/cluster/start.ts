@@ -35,7 +35,6 @@ const PROBE_EVERY_MS = 50;
 /** How long to wait for a node that was just killed to release its ports. */
 const ENDING_LIMIT_MS = 5_000;
 
-/** The hints that end a PORT_IN_USE error, for a new and for an existing cluster. */
 const CHOOSE_PORTS = "choose other ports with --client-port and --peer-port; 0 picks free ones";
 const FREE_PORTS = "this cluster must use these ports: stop the processes that hold them";
 
@@ -50,7 +49,6 @@ export interface StartedCluster {
   readonly servesEtcd: boolean;
 }
 
-/** A node that exited during startup, with a one-line description of its exit. */
 export interface EndedNode {
   readonly node: ClusterNode;
   readonly how: string;
@@ -186,7 +184,7 @@ export async function waitUntilServing(
     const alive = started.length - dead().length;
     // Removed nodes do not count towards the cluster's size.
     const majority = Math.floor(started.filter((node) => !isRemoved(node)).length / 2) + 1;
-    // The wait continues for nodes that come up just after the leader, so that all of them are recorded.
+    // Once a leader serves, keep waiting for the other nodes, so that each can be recorded as initialized.
     return alive < majority || (serving && recoveries.every(hasSettled));
   };
   await waitUntil(
@@ -208,7 +206,8 @@ export async function waitUntilServing(
     {
       limitMs,
       everyMs: PROBE_EVERY_MS,
-      // Once the cluster serves, client writes would count as progress and extend the wait for a hung node forever.
+      // Progress restarts the time limit. Once the cluster serves, it no longer counts: client writes advance the
+      // applied index, and would extend the wait for a hung node forever.
       progress: () => (serving ? "serving" : recoveries.map(({ mark }) => mark).join()),
     },
   );

@@ -3,14 +3,12 @@ import { requireCluster, updateCluster } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { isRunning, signalNode, waitUntilGone } from "./running.js";
 
-/** How long to wait for a node to exit after SIGKILL. */
 const KILL_LIMIT_MS = 5_000;
 
 export interface StopResult {
   readonly stopped: readonly string[];
   /** The nodes that did not stop in time and were killed. */
   readonly killed: readonly string[];
-  /** The nodes that are still running. */
   readonly left: readonly string[];
 }
 
@@ -39,7 +37,10 @@ export async function stopProcesses(
   return { running, slow, left: await waitUntilGone(directory, slow, KILL_LIMIT_MS) };
 }
 
-/** Reads the state after a failed update, so that the owner can stop a cluster on a full or read-only disk. */
+/**
+ * Handles a failure to update the cluster file. If the disk is full or read-only and this user owns the directory,
+ * returns the recorded state, so that the nodes can still be stopped. Otherwise rethrows `error`.
+ */
 function readUnwritable(directory: string, error: unknown): ClusterState {
   const { code = "" } = error as NodeJS.ErrnoException;
   if (!["EACCES", "EDQUOT", "EIO", "ENOSPC", "EROFS"].includes(code)) throw error;

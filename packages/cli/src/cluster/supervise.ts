@@ -40,7 +40,8 @@ export async function watchNodes(
       const before = pids.get(node.name) ?? null;
       const now = await runningPid(directory, node, before, tls);
       if (now === before) continue;
-      // The command line of a child disappears before its exit event arrives, so wait for the exit status.
+      // A child of this process can look gone before its "exit" event arrives. Wait for the event, so that the message
+      // can include the exit status.
       if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
       pids.set(node.name, now);
       if (now !== null) tell(`${node.name} is running again, pid ${now}`);
@@ -79,7 +80,6 @@ function goneMessage(
   );
 }
 
-/** Listens for SIGINT, SIGTERM and SIGHUP until `close` is called. */
 export interface StopSignal {
   readonly signal: AbortSignal;
   /** Returns 128 plus the number of the received signal, or null if none has arrived. */

@@ -75,7 +75,8 @@ async function putAll(
         progress.at(reader.count, reader.total);
       }
     }
-    // In a truncated export, the last stream's fence is not set, because the fence could block a second import.
+    // `end` also sets the stream's fence. It is skipped if the export is truncated, because the fence could block a
+    // later import of the complete export.
     await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -105,7 +106,8 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     const { put, streamOfKey } = await import("@raftkv/client");
     const putOf = ({ key, line, ttlMs, value }: ExportEntry): Operation => {
       try {
-        // An ordinary key written by a version without streams may look like a stream chunk.
+        // `anyKey` allows an ordinary key that happens to look like the internal key of a stream's records. A version
+        // without streams may have written such a key.
         return put(key, value, {
           anyKey: streamOfKey(key) !== null,
           ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),

@@ -55,7 +55,6 @@ function nodeOptions(): Record<string, Options> {
   return options;
 }
 
-/** Formats a size in the largest unit that divides it, as in `40MiB`. */
 function sizeText(bytes: number): string {
   const power = [3, 2, 1].find((exponent) => bytes % 1024 ** exponent === 0) ?? 0;
   return `${bytes / 1024 ** power}${["B", "KiB", "MiB", "GiB"][power]}`;

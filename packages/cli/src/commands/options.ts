@@ -54,7 +54,6 @@ export function endpointOptions<T>(parser: Argv<T>) {
     );
 }
 
-/** Adds the options that `withClient` needs. */
 export function clusterOptions<T>(parser: Argv<T>, limit = "the time limit, including connecting") {
   return endpointOptions(parser).option("timeout", timeoutOption("5s", limit)).option("json", jsonOption);
 }

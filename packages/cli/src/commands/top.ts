@@ -26,7 +26,6 @@ interface TopOptions extends ClusterOptions {
   readonly once: boolean;
 }
 
-/** Output that is printed once is not clipped to a screen size. */
 const UNLIMITED = { columns: Infinity, rows: Infinity };
 
 type Take = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;

@@ -109,7 +109,6 @@ export function dataInput(argv: LoginArguments, context: Context): Readable {
   );
 }
 
-/** Returns the headers for HTTP Basic authentication (RFC 7617). */
 export function headersOf(login: Login | null): Record<string, string> {
   if (login === null) return {};
   return { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` };

@@ -13,7 +13,7 @@ export class PasswordSource {
   /** The login that the client received last. */
   #given: Login;
   #logIn: ((login: Login) => Promise<void>) | null = null;
-  /** All connections of the client share one wait. */
+  /** The check or wait for a new password that is in progress. All connections of the client share it. */
   #renewal: Promise<void> | null = null;
 
   constructor(argv: LoginArguments, context: Context, first: Login) {

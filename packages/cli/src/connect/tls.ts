@@ -114,7 +114,6 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
   return (options, answered) => request({ ...options, ...dial }, answered);
 }
 
-/** Describes a connection error in terms of command-line options. */
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
   // When a host name has several addresses, Node.js throws an AggregateError with an empty message.
@@ -131,7 +130,6 @@ export async function whyNoTls(response: IncomingMessage): Promise<string | null
   return error === null ? null : inOptions(error.message);
 }
 
-/** Replaces the client library's TLS option names with the command's flags. */
 export function inOptions(message: string): string {
   return message
     .replaceAll("tls.cert", "--cert")

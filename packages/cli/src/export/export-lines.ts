@@ -54,13 +54,14 @@ export class ExportLines {
     return entryLine(kv, lifetimes.remainingMs(kv));
   }
 
-  /** Returns the record lines of a stream chunk, or null if the key is an ordinary key. */
+  /** Returns the record lines for a chunk, a key that holds a stream's records. Returns null for an ordinary key. */
   #chunkLines(kv: KeyValue<Uint8Array>): string | null {
     const records = recordsOfKey(kv);
     const name = streamOfKey(kv.key);
     if (records === null || name === null) return null;
     const stream = this.#streams.get(nameOf(name));
-    // The chunks of a deleted stream linger briefly, and the header has counted them as keys.
+    // The chunks of a deleted stream are removed in the background, so some may remain. They are not exported, but the
+    // header has counted them as keys, so the end line reports their number.
     if (stream === undefined) this.counts.leftOut += 1;
     const kept = records.filter(({ seq }) => seq >= (stream?.info.first ?? Infinity));
     if (stream === undefined || kept[0] === undefined) return "";
@@ -76,7 +77,7 @@ export class ExportLines {
   }
 }
 
-/** Widens a span that ends just after a stream's name, as a single-key span does, to include the stream's chunks. */
+/** A stream's records are in keys just after its name. This widens a span that has the name but not those keys. */
 function withChunks(span: Span, streams: readonly StreamInfo<Uint8Array>[]): Span {
   const last = streams.at(-1);
   if (last === undefined) return span;

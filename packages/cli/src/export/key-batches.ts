@@ -3,16 +3,14 @@ import { isRefusal, naming, quoted } from "./naming.js";
 
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
-/** The cluster raises these errors even for a branch that does not run, so a dry run can reproduce them. */
+/** The cluster raises these errors even for operations that it does not run, so a dry run can reproduce them. */
 const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
-/** A put or a delete to import. */
 export interface KeyChange {
   readonly operation: Operation;
   readonly key: Buffer;
   /** The combined size of the key and the value. */
   readonly bytes: number;
-  /** The line number in the export, for error messages. */
   readonly line?: number;
 }
 

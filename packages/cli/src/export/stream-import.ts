@@ -67,13 +67,15 @@ export class StreamImport {
   }
 
   /**
-   * Applies the settings and the fence last. If set earlier, they could reject the records or delete the empty stream.
+   * Waits for the records, and then applies the stream's settings and fence. If they were applied first, the fence
+   * could reject the records, and `deleteEmptyMs` could delete the stream while it is still empty.
    */
   async end(): Promise<void> {
     if (this.#writer === null) await withStreamName(this.#line, this.#checkSkipped());
     await this.flush();
     const { fence, first, settings } = this.#line;
-    // A stream that has grown past the export is in use, and an old fence or limit would disturb its writers.
+    // If the stream already had records beyond those in the export, it is in use. The export's old fence and limits
+    // would disturb its writers, so they are not applied.
     if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
     if (Object.keys(settings).length > 0) await withStreamName(this.#line, this.#stream.create(settings));
     if (fence !== null) await withStreamName(this.#line, this.#stream.fence(fence));

@@ -28,7 +28,6 @@ type Warn = LinkOptions["warn"];
 const SHOWN_FROM_KEYS = 10_000;
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-/** Implements `raftkv import --from-etcd`. */
 export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
   const warn: Warn = (text) => void context.err.write(`warning: ${text}\n`);
   const timeoutMs = parseDuration("--timeout", argv.timeout);

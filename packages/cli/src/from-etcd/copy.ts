@@ -18,7 +18,8 @@ export interface Sides {
 export async function copyAt(revision: number, sides: Sides, onKey: (keys: number) => void): Promise<void> {
   const { source, target, writer } = sides;
   const leased: KeyValue[] = [];
-  // All writes go to keys that this scan has already passed, so it never sees them.
+  // The target is scanned while it is being written. That is safe because every write goes to a key that the scan has
+  // already passed.
   const present = allKeys(target, 0);
   let { value: old } = await present.next();
   let keys = 0;
@@ -28,7 +29,8 @@ export async function copyAt(revision: number, sides: Sides, onKey: (keys: numbe
     const same = old?.key.equals(kv.key) === true ? old : null;
     if (same !== null) old = (await present.next()).value;
     if (kv.lease !== 0) {
-      // Leased keys are recreated later, in order. Their bytes are copied so that the page can be freed.
+      // Leased keys are written at the end, by `putInOrder`. Their bytes are copied so that they do not keep etcd's
+      // whole response in memory.
       if (same !== null) await writer.delete(kv.key);
       leased.push({ ...kv, key: Buffer.from(kv.key), value: Buffer.from(kv.value) });
     } else if (same?.lease !== 0 || !same.value.equals(kv.value)) await writer.put(kv);

@@ -9,7 +9,7 @@ const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 const RENEW_EVERY_MS = 200;
 const RENEWAL_MS_MAX = 10_000;
-/** The TTL for a lease that has expired in etcd since the copied revision, and whose real TTL is therefore unknown. */
+/** The TTL of the copy of a lease that has already expired in etcd, which then no longer reports the real TTL. */
 const ENDED_TTL_SECONDS = 5;
 
 interface Copied {

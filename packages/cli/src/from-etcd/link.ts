@@ -21,7 +21,6 @@ export interface User {
 }
 
 export interface LinkOptions {
-  /** The name of the remote cluster in messages. */
   readonly name: string;
   readonly addresses: readonly string[];
   readonly range: EtcdRange;

@@ -17,7 +17,7 @@ import { Writer } from "./writer.js";
 export const RETRY_FOR_MS = 60_000;
 /** How often leases and revisions are compared. */
 const LOOK_EVERY_MS = 1_000;
-/** During the final catch-up, a full copy is made if the watch delivers nothing for this long. */
+/** After Ctrl-C the mirror catches up with etcd. If that stalls for this long, it makes a full copy instead. */
 const SILENCE_MS = 5_000;
 /** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
@@ -33,7 +33,6 @@ export interface MirrorOptions {
   readonly bumpRevision: number;
   readonly warn: (text: string) => void;
   readonly onCopied: (keys: number, total: number) => void;
-  /** Called on every poll while following etcd. */
   readonly onFollowed: (revision: number, latest: number) => void;
 }
 
@@ -118,7 +117,8 @@ export class Mirror {
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
     await this.#compactBeyond(await source.revision());
-    // The revision is noted before renewing. A lease that expires later then shows up as an extra revision in `#poll`.
+    // Note the target's revision before renewing the leases. If a lease expires on the target after the renewal,
+    // `#poll` then sees a revision that the import did not write, and checks the leases.
     await this.#noteTarget();
     await this.#others?.begin();
     await this.#renewLeases();
@@ -202,9 +202,10 @@ export class Mirror {
   }
 
   /**
-   * Advances `revision` past revisions that changed nothing under the prefix, since the watch does not report those.
-   * Both sides are equal if no key was put and the key counts match. Progress notifications would be simpler, but older
-   * etcd versions send them ahead of events.
+   * When only a prefix is imported, the watch reports nothing for revisions that changed other keys. This method
+   * advances `revision` to `latest` if nothing under the prefix has changed: no key was put, and the key counts of both
+   * sides match, so none was deleted. Progress notifications would be simpler, but older etcd versions send them ahead
+   * of events.
    */
   async #skipTo(latest: number): Promise<void> {
     const { prefix, source, target } = this.#options;
@@ -241,14 +242,17 @@ export class Mirror {
     if (this.#leases.hasLost) throw new MustCopy(LOST_LEASE);
   }
 
-  /** Compacts the target past every revision of etcd, so that a client with an old revision is forced to reread. */
+  /**
+   * Raises the target's revision far above etcd's `latest` and compacts up to there. A client that switches over with a
+   * revision from etcd then gets a "compacted" error and rereads its keys, instead of missing changes.
+   */
   async #compactBeyond(latest: number): Promise<void> {
     const { bumpRevision, client } = this.#options;
     const enough = Math.floor(latest + 1 + bumpRevision / 2);
     if (this.#floor > enough) return;
     // Skipping an unnecessary compaction preserves the history of prefixes that were imported earlier.
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
-    // Add 2, because a client resumes its watch at `latest` + 1, and only a watch below the floor fails.
+    // A client may resume its watch at `latest` + 1. That fails only below the floor, so the floor needs at least + 2.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#noteTarget();

@@ -1,6 +1,9 @@
 import type { Client, Watch } from "@raftkv/client";
 
-/** Detects other clients' writes under a prefix. It needs a watch, since writes elsewhere also advance the revision. */
+/**
+ * Detects other clients' writes under a prefix, by watching the prefix for revisions that the import did not write. The
+ * store's revision alone would not show them, since writes outside the prefix advance it too.
+ */
 export class OtherWriters {
   readonly #client: Client;
   readonly #prefix: Uint8Array;

@@ -12,7 +12,7 @@ export class Writer extends KeyBatches {
   }
 
   put({ key, lease, value }: KeyValue): Promise<void> {
-    // An etcd key may happen to look like a stream chunk.
+    // `anyKey` allows an etcd key that happens to look like the internal key of a stream's records.
     const fields = { anyKey: streamOfKey(key) !== null, lease: leaseNumberOf(lease) };
     return this.add({ operation: put(key, value, fields), key, bytes: key.length + value.length });
   }

@@ -65,7 +65,7 @@ export function recoverBytes(
 
 /** The words that yargs interprets wherever they appear. */
 const HAZARDS = new Set(["true", "false", "help", "version"]);
-/** `help` is a command in `raftkv help` and `raftkv kv help`. From the third word on it is a key or a value. */
+/** In the first two words, `help` is a command (`raftkv help`, `raftkv kv help`). Later it is a key or a value. */
 const COMMAND_WORDS = 2;
 
 /**

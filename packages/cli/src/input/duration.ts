@@ -49,7 +49,6 @@ export function longDurationOf(text: string): number | null {
   return value >= 1 && value <= LONG_DAYS_MAX * DAY_MS ? value : null;
 }
 
-/** Describes the input of `longDurationOf` for error messages. */
 export const LONG_DURATION = `a time from 1ms to ${LONG_DAYS_MAX}d, in ms, s, m, h or d, as in 30s, 1.5h, 7d`;
 
 export function parseLongDuration(option: string, shielded: string): number {
@@ -59,7 +58,6 @@ export function parseLongDuration(option: string, shielded: string): number {
   return value;
 }
 
-/** Formats a duration exactly, in the largest unit that divides it. */
 export function formatLongDuration(durationMs: number): string {
   const [unit, ms] = Object.entries(LONG_UNIT_MS).findLast(([, one]) => durationMs % one === 0) ?? ["ms", 1];
   return `${durationMs / ms}${unit}`;

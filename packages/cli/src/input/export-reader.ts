@@ -18,7 +18,6 @@ export interface ExportEntry {
   /** The remaining lifetime, or 0 if the key does not expire. */
   readonly ttlMs: number;
   readonly line: number;
-  /** Whether an earlier line has the same key. */
   readonly isRepeated: boolean;
 }
 

@@ -5,7 +5,6 @@ import type { Encoding } from "./byte-text.js";
 import { flagOption } from "../commands/options.js";
 import { usageError } from "../errors.js";
 
-/** The arguments that select a key or a range in `del`, `range` and `watch`. */
 export interface KeyArguments {
   readonly key: string;
   readonly end: string | undefined;

@@ -3,7 +3,6 @@
 const TYPED = "--key";
 const PARSED = "--tls-key";
 
-/** Renames `--key` to `--tls-key` in the arguments before `--`. */
 export function hideKeyOption(args: readonly string[]): readonly string[] {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
   return args.map((arg, at) => {

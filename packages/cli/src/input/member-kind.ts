@@ -1,13 +1,12 @@
 import type { MemberInfo } from "@raftkv/client";
 
-/** Returns how many more data voters a new witness needs, since witnesses must be under half of the voters (R24). */
+/** Returns how many voters with data must be added for a new witness to leave witnesses in the minority (R24). */
 export function missingDataVoters(members: readonly MemberInfo[]): number {
   const voters = members.filter(({ role }) => role === "voter");
   const witnesses = voters.filter(({ witness }) => witness).length;
   return Math.max(0, 2 * (witnesses + 1) - voters.length);
 }
 
-/** Describes a member's role, as in `voter (leader)` or `learner (will vote)`. */
 export function kindOf(member: MemberInfo, members: readonly MemberInfo[]): string {
   const { leader, role, willVote, witness } = member;
   const missing = witness ? missingDataVoters(members) : 0;

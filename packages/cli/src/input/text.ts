@@ -3,7 +3,6 @@ import { textOf } from "../output/output.js";
 /** The encodings in which text files arrive. Windows PowerShell writes UTF-16 for `>`, and Notepad may too. */
 export type TextEncoding = "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32";
 
-/** The number of bytes that `encodingOf` examines. */
 export const ENCODING_BYTES = 4;
 
 /** Node.js 20 has this method, but the ES2023 type definitions lack it. */
@@ -14,7 +13,6 @@ export function hasLoneSurrogate(text: string): boolean {
   return !(text as WellFormedness).isWellFormed();
 }
 
-/** Describes the first lone surrogate in `text` for an error message. */
 export function describeLoneSurrogate(text: string): string {
   const [half = ""] = /\p{Surrogate}/u.exec(text) ?? [];
   return `half of a surrogate pair, \\u${half.charCodeAt(0).toString(16)}`;

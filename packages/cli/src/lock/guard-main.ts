@@ -1,6 +1,7 @@
-// The guard process stops the "work", the command that `raftkv lock` runs, if the lock is no longer being renewed. It
-// receives orders from raftkv on standard input, and acts when that input closes or the last order's deadline passes.
-// Normally raftkv kills the guard when the work is done.
+// The guard process stops the "work", the command that `raftkv lock` runs, if the lock is no longer being renewed.
+// While raftkv holds the lock, it keeps sending "orders" to the guard's standard input, each with a new deadline. The
+// guard acts when that input closes (raftkv has died) or the last deadline passes (raftkv has stalled). Normally raftkv
+// kills the guard when the work is done.
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
@@ -59,7 +60,8 @@ async function guard(): Promise<void> {
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
     if (work.isOver()) return;
-    // After Ctrl-Z the work is paused and harmless. When it resumes, raftkv gets a moment to notice the lost lock.
+    // Ctrl-Z pauses both raftkv and the work, and paused work is harmless, so the guard waits. After they resume, it
+    // waits one more round, so that raftkv can notice the lost lock and stop the work itself.
     const isStopped = work.isStopped();
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;

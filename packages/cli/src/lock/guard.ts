@@ -5,7 +5,7 @@ import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
-  /** A plan is sent before the command starts, so that the command is never unguarded. */
+  /** The first order precedes the command's start, so that it is never unguarded, and so has no pid yet. */
   readonly work: WorkPlan | WorkIdentity;
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. */
   readonly untilMs: number;

@@ -30,13 +30,12 @@ const MARK = "RAFTKV_LOCK_RUN";
 export interface HoldingOptions {
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number;
-  /** The margin with which the lock was acquired. */
+  /** The lock counts as lost when only this percentage of its TTL is left. */
   readonly marginPercent: number;
   /** If true, the command's child processes are neither waited for nor signalled. */
   readonly isCommandOnly: boolean;
 }
 
-/** Formats a list of processes, as in `4711 (sleep), 4712 (ssh)`. */
 function processesText(pids: readonly number[]): string {
   const named = pids.slice(0, NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
   const more = pids.length > NAMED_MAX ? ` and ${pids.length - NAMED_MAX} more` : "";
@@ -148,9 +147,13 @@ class Holding {
     }
   }
 
-  /** Sends the guard the current deadline several times per margin, so that the guard never misses a renewal. */
+  /**
+   * Keeps sending the guard process the deadline at which it must stop the command. The deadline moves with each
+   * renewal of the lock. It is sent several times per margin (see `marginPercent`), so that the guard learns of a
+   * renewal before the old deadline passes.
+   */
   #keepOrdering(plan: WorkPlan): void {
-    // The remaining time is at most the lease's TTL, so this value never exceeds the real margin.
+    // The margin is a percentage of the TTL. The remaining time stands in for the TTL, and is never larger.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
     const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
     this.#orderTimer = setInterval(() => this.#order(), everyMs);

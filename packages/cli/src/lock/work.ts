@@ -57,7 +57,6 @@ export class Work {
     this.#onRefused = onRefused;
   }
 
-  /** The pids found by the last scan. */
   get pids(): number[] {
     return this.#members.map(({ pid }) => pid);
   }
@@ -104,7 +103,8 @@ export class Work {
       this.#isOver = table.length === 0 ? !exists(pid) : this.#members.length === 0;
       return;
     }
-    // The kernel does not reuse a session's id as a pid. If the pid is reused, the command's session has ended.
+    // The command leads its own session, whose id is the command's pid. The kernel does not reuse that pid while the
+    // session has any process. So if another process now has the pid, the session has ended.
     const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
     const inSession = isReused ? [] : table.filter(({ session }) => session === pid);
     this.#members = inSession.filter(({ state }) => state !== "ended");
@@ -113,7 +113,7 @@ export class Work {
     this.#isOver = this.#members.length === 0 && !isHidden;
   }
 
-  /** Lists parents first, because a script would run its next line if its child were signalled before it. */
+  /** Lists parents first. If a script's child were signalled before it, the script would run its next line. */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
     const known = new Map([...this.#members, this.identity].map(({ pid, started }) => [pid, started]));

@@ -12,7 +12,6 @@ const PLACE = "\u{e000}";
 export class Examples {
   readonly #examples: Example[] = [];
 
-  /** Intercepts all later calls to `parser.example`. */
   takeFrom(parser: Argv): void {
     const show = (parser.example as (command: string, about: string) => Argv).bind(parser);
     const take = (command: string, about: string): Argv => {

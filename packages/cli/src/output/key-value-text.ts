@@ -5,7 +5,6 @@ import { bytesFields } from "./output.js";
 
 export type FoundKey = KeyValue<Uint8Array>;
 
-/** Returns the `--json` form of a key, which all commands share. */
 export function keyValueJson({ createRevision, key, lease, modRevision, value, version }: FoundKey) {
   return {
     ...bytesFields("key", key),

@@ -11,7 +11,6 @@ function certificateFlags({ cert }: Tls): readonly string[] {
   ];
 }
 
-/** Returns the command that `member add` suggests for starting the new member. */
 export function startLine(
   name: string,
   peer: string,

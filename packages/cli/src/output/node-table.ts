@@ -15,7 +15,6 @@ const QUICKLY_HASHED_KEYS = 20_000;
 /** The timeout for checking a node's cluster id, so that a slow node does not delay a command that needs only one. */
 const WHICH_CLUSTER_MS = 1_000;
 
-/** A node's status, or the reason why it is unavailable. */
 export interface NodeRow {
   readonly name: string | null;
   readonly endpoint: string;
@@ -40,7 +39,6 @@ function rowOf({ address, name }: Endpoint, probe: Probe<NodeStatus>): NodeRow {
   return { name: probe.value.name, endpoint: address, reachable: true, reason: null, status: probe.value };
 }
 
-/** Returns the members that appear in a status but have not been probed yet. */
 function unaskedMembers(rows: readonly NodeRow[]): readonly Endpoint[] {
   const asked = new Set(rows.map((row) => row.endpoint));
   const named = new Set(rows.map((row) => row.name));
@@ -75,7 +73,6 @@ function withoutFormerMembers(rows: readonly NodeRow[], endpoints: readonly Endp
   });
 }
 
-/** Fills in the names of unreachable endpoints from the other nodes' member lists. */
 function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
   const names = new Map<string | null, string>();
   for (const { status } of rows)

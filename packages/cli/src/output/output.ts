@@ -16,7 +16,6 @@ export function sayJson(output: Output, value: unknown): void {
   output.out.write(`${JSON.stringify(value)}\n`);
 }
 
-/** Prints the bytes unchanged, and adds a newline only on a terminal. */
 export function sayBytes(output: Output, bytes: Uint8Array): void {
   output.out.write(bytes);
   if (output.out.isTTY === true) output.out.write("\n");
@@ -82,7 +81,6 @@ export function bytesFields<Name extends string>(name: Name, bytes: Uint8Array) 
   return { [name]: text, [`${name}Base64`]: base64 } as Record<Name | `${Name}Base64`, string | null>;
 }
 
-/** Writes a chunk, and waits if the reader applies backpressure. */
 export async function sayChunk(output: Output, chunk: string | Uint8Array): Promise<void> {
   if (!output.out.write(chunk)) await once(output.out, "drain");
 }

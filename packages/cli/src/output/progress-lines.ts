@@ -15,7 +15,6 @@ export function throttled(tell: (line: string) => void): (line: string) => void 
   };
 }
 
-/** Reports progress with a bar on a terminal, and otherwise with an occasional line. */
 export class Progress {
   readonly #err: Output["err"];
   readonly #line: (percent: number) => string;

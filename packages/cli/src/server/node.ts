@@ -5,7 +5,7 @@ import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptio
 
 export * from "@raftkv/node";
 
-/** Passing `lendTo` disables etcd's API, for compatibility with 0.2.0. */
+/** Adds etcd's API, unless `parts` has `lendTo`. In 0.2.0 that field disabled the API, and programs may rely on it. */
 function withProtocols(parts: NodeParts): NodeParts {
   return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
 }

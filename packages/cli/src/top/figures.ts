@@ -18,7 +18,6 @@ export interface NodeFigures {
   readonly lagEntries: number | null;
   readonly writesPerSecond: number | null;
   readonly readsPerSecond: number | null;
-  /** The 99th percentile of the log's fsync latency. */
   readonly syncP99Ms: number | null;
   readonly storeBytes: number | null;
   readonly keys: number | null;

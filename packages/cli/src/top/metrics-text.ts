@@ -41,7 +41,6 @@ export class MetricsText {
     return wanted.reduce((total, { value }) => total + value, 0);
   }
 
-  /** Returns the metric's samples, keyed by the value of `label`. */
   byLabel(name: string, label: string): ReadonlyMap<string, number> {
     return new Map((this.#samples.get(name) ?? []).map(({ labels, value }) => [labels[label] ?? "", value]));
   }
@@ -56,12 +55,10 @@ export class MetricsText {
   }
 }
 
-/** Returns the histogram of the observations made between two samples. */
 export function bucketsBetween(before: Buckets, now: Buckets): Buckets {
   return { bounds: now.bounds, counts: now.counts.map((count, at) => count - (before.counts[at] ?? 0)) };
 }
 
-/** Adds up the histograms of several nodes. */
 export function bucketsTogether(all: readonly Buckets[]): Buckets {
   const bounds = all.find((buckets) => buckets.bounds.length > 0)?.bounds ?? [];
   return {

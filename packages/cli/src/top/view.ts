@@ -7,7 +7,6 @@ function shownCount(value: number | null): string {
   return value === null ? UNKNOWN : Math.round(value).toLocaleString("en-US");
 }
 
-/** Formats a latency with about three significant digits, for easy reading. */
 function shownMs(value: number | null): string {
   if (value === null) return UNKNOWN;
   if (value >= 10_000) return `${Math.round(value / 1_000)} s`;
@@ -121,7 +120,6 @@ const REVERSE = "\u001b[7m";
 const BOLD = "\u001b[1m";
 const PLAIN = "\u001b[0m";
 
-/** Highlights the table header and the lines that report a problem. */
 export function emphasized(line: string, columns: number): string {
   if (line.startsWith("NODE ")) return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
   return / DOWN | is down: |no leader/.test(line) ? `${BOLD}${line}${PLAIN}` : line;

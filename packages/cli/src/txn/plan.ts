@@ -113,7 +113,6 @@ function filled(client: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn
     .else(...plan.else.map((operation) => operationOf(client, operation)));
 }
 
-/** Builds the client transaction for a plan, without committing it. */
 export async function txnOf(client: Client, plan: TxnPlan): Promise<{ readonly txn: Txn<Uint8Array> }> {
   // A Txn has a `then` method, so it is wrapped to stop the promise from treating it as a thenable.
   return { txn: filled(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };

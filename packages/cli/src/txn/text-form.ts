@@ -79,7 +79,6 @@ function compareOf(line: string, where: string): ComparePlan {
   return { ...facts, target, operand: numberOfWord("the operand", operand, where) };
 }
 
-/** An operation's positional arguments and its options. */
 interface Words {
   readonly bytes: readonly Buffer[];
   readonly flags: ReadonlySet<string>;

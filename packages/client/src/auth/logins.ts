@@ -9,7 +9,10 @@ import type { Connection } from "../transport/connection.js";
 import type { Credentials } from "./credentials.js";
 
 const RETRY_MS = { first: 50, last: 1_000 };
-/** How long a connection waits for the ticket from another connection's login. That other node may be stalled. */
+/**
+ * If one connection is already logging in with the password, other connections wait this long to reuse its ticket. The
+ * wait is limited because the node that checks the password may be stalled.
+ */
 const TICKET_WAIT_MS = 1_000;
 /** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
@@ -83,7 +86,7 @@ export class Logins {
     for (const timer of this.#timers) this.#cancel(timer);
   }
 
-  /** Tries the cheapest proof first. */
+  /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
   async #prove(connection: Connection, isRenewal: boolean): Promise<void> {
     if (isRenewal && (await this.#isAccepted(connection, { kind: "connection" }))) return;
     if (this.#ticket === null && this.#byPassword !== null)
@@ -107,7 +110,8 @@ export class Logins {
   async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
       const { enabled, ticket, user } = await this.#ask(connection, proof);
-      // A node that has just started may not know any users yet. Such a node requires no login, so no password is sent.
+      // A node that has just started may not know any users yet, and then reports that authentication is off. The
+      // ticket counts as accepted in that case, so that the password is not sent needlessly.
       if (!enabled && proof.kind === "ticket") return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {

@@ -35,7 +35,10 @@ export class RangeCall implements Call {
     return Op.range;
   }
 
-  /** Reads at a fixed revision go to the leader, which pins that revision between pages. Others may compact it. */
+  /**
+   * A linearizable read at a fixed revision, such as a later page of a range, goes to the leader. The leader protects
+   * that revision from compaction between pages, which other nodes cannot do.
+   */
   get route(): Route {
     const { linearizable, revision } = this.#page;
     if (!linearizable) return "serializable";

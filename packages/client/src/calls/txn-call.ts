@@ -68,7 +68,7 @@ class ReadTxnCall extends TxnCall {
     return false;
   }
 
-  /** If this read were sent in a session, the node would mistake its request id for the id of a write (F3). */
+  /** In a session, a node would treat this transaction's id as the id of a write (F3), so it uses no session. */
   get isOutsideSessions(): boolean {
     return true;
   }
@@ -92,7 +92,8 @@ export function txnSizeFault(wire: WireRequest, bytes: number, limits: Limits): 
 }
 
 function txnFault(txn: Txn, limits: Limits, depth = 1): RaftKvError | null {
-  // A node closes the connection on extreme nesting, which would also fail unrelated requests on every retry.
+  // Check the depth before sending. A node closes the connection on a request that is nested far too deeply, so every
+  // retry would also fail the other requests on that connection.
   if (depth > TXN_DEPTH_MAX) {
     const message = `transactions are nested more than ${TXN_DEPTH_MAX} levels deep`;
     return new RaftKvError("INVALID_ARGUMENT", message);
@@ -128,7 +129,7 @@ function operationFault(op: TxnOp, limits: Limits, depth: number): RaftKvError |
   }
 }
 
-/** If a faulty node returns a result without a matching operation, its keys are returned as strings. */
+/** Converts a branch's results. Each key is returned as a string or as bytes, as its operation gave it. */
 function resultsOf(results: readonly TxnOpResult[], branch: Transaction["then"]): OperationResult[] {
   return results.map((result, i) => {
     const operation = branch[i];

@@ -52,7 +52,8 @@ export class WatchCall implements Call {
   toWire(id: number, deadlineMs: number): WireRequest {
     const watchId = this.#registry.sending(this.#feed);
     this.#watchId = watchId;
-    // Progress notifications keep a quiet watch from falling behind the compacted revision.
+    // Progress notifications advance the revision of a watch that receives no events. Without them, the watch could
+    // have to resume at a revision that has been compacted.
     const { query, nextRevision: fromRevision } = this.#feed;
     return watchRequest(id, deadlineMs, { ...query, watchId, fromRevision, progress: true });
   }

@@ -1,4 +1,4 @@
-/** The limit doubles only after this many commits, because a batch that is too large must be handled again. */
+/** A lowered limit doubles after this many commits. Growth is slow because an oversized batch must be redone. */
 const COMMITS_UNTIL_GROWTH = 100;
 
 /** The number of records that a consumer puts in one transaction: `batchSize`, or fewer after a batch has failed. */

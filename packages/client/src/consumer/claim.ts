@@ -5,7 +5,7 @@ import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 
-/** A standby takes over this long after the active copy dies. A false takeover only makes a handler run twice. */
+/** A standby takes over this long after the active copy dies. Taking over too early only runs a handler twice. */
 const TTL_SECONDS = 3;
 /** An idle consumer releases its lease after this time, which stops the keep-alives and speeds up a restart. */
 const IDLE_MS = 10_000;

@@ -42,7 +42,10 @@ class RecordFailure extends Error {
   }
 }
 
-/** One copy of a consumer. It handles the records after the stored position, unless another copy is active. */
+/**
+ * One running copy of a consumer. All copies share a key that stores their position in the stream. One copy, the
+ * worker, handles the records after that position, and the others stand by to take over.
+ */
 export class Consumer {
   readonly #config: ConsumerConfig;
   readonly #key: PositionKey;
@@ -71,7 +74,8 @@ export class Consumer {
           plan.signal?.throwIfAborted();
           if (plan.follow && context.closed.aborted && isCausedByClose(error)) return;
           if (error instanceof RecordFailure) throw error.cause;
-          // After a commit with an unknown outcome, rereading the position shows whether it was applied.
+          // A consumer that follows the stream retries after an outage. If the outcome of a commit was unknown, the
+          // retry rereads the position, which shows whether the commit was applied.
           if (!plan.follow || !isTransient(error)) throw error;
           this.#outageWarning.failed(error as RaftKvError);
           await delay(RETRY_MS, {});
@@ -88,7 +92,8 @@ export class Consumer {
     const found = await this.#key.settle();
     if (found === null) return !(await this.#awaitStream());
     let { position } = found;
-    // Without `follow`, stop at the first tail seen. A standby copy might never catch up with a moving tail.
+    // Without `follow`, stop where the stream ended when it was first read. If the end moved with the stream, a standby
+    // copy might never reach it.
     if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, found.stream.next);
     if (position.next >= found.stream.next) this.#outageWarning.passed();
     const onwards = { ...plan, from: startOf(position), id: found.stream.id, endSeq: this.#endSeq };
@@ -151,7 +156,8 @@ export class Consumer {
       return true;
     };
     try {
-      // A slow handler may use up the transaction's timeout. `requestMsMin` still gives each request a full timeout.
+      // A slow handler may use up the transaction's timeout. With `requestMsMin`, each read and the commit still get
+      // the full `timeoutMs`.
       const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
       if (!(await transact(context.stm, body, options))) return null;
     } catch (error) {

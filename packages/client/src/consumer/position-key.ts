@@ -22,7 +22,10 @@ const EMPTY_POSITION: Position = {
 /** While an import may be running, the stream is polled every `lookMs` until `looks` polls in a row see no growth. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
-/** Reads and writes a consumer's position, and adjusts it if the stream has been recreated or imported (C12). */
+/**
+ * Reads and writes the key that stores a consumer's position in a stream (C12). The position is adjusted if the stream
+ * has been recreated, or if `raftkv import` has copied the stream and the key from another cluster.
+ */
 export class PositionKey {
   readonly key: Uint8Array;
   readonly options: RequestOptions;
@@ -79,7 +82,7 @@ export class PositionKey {
     }
   }
 
-  /** Resolves `from` to a fixed position, so that a start such as `{ last: 0 }` does not move with the tail. */
+  /** Turns the `from` option into a fixed position, so that `{ last: 0 }` does not move as the stream grows. */
   async #start(): Promise<Position> {
     const { by, at } = this.#plan.from ?? { by: "first", at: 0 };
     const { chunk, stream } = await this.#peek(by === "timestampMs" ? { by: "time", at } : null);
@@ -118,20 +121,24 @@ export class PositionKey {
     if (knowsRecord && stream.next < stored.next)
       return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
-    // If the previous record is trimmed, the stream starts at or after the position, so nothing can be skipped.
+    // The record before the position has been trimmed, so it cannot identify the stream. Either result is safe: the
+    // stream now starts at or after the position, so no record is skipped.
     if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
     if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#restart(stream, stored, record.timestampMs);
     return { ...positionAfter(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
   }
 
-  /** Identifies the last consumed record by digest and timestamp, for cases where the stream id is no evidence. */
+  /** Returns whether `record` is the last consumed record, judging by its digest and timestamp. */
   async #isLastConsumed(record: StreamRecord, stored: StoredPosition): Promise<boolean> {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
-    // The timestamps differ. An import can lower a timestamp, if the target's clock is behind, but never raises one. An
-    // import also copies the position, so an original position rules out an import.
+    // The timestamps differ, so this is the same record only if an import changed its timestamp. That is ruled out in
+    // two cases:
+    // - A consumer wrote the position (`isOriginal`). An import would have overwritten the position with a copy.
+    // - The record's timestamp is the later one. An import lowers timestamps if the target's clock is behind, but never
+    //   raises them.
     if (isOriginal || isLater(record.timestampMs, stored)) return false;
     return digest !== null || this.#isImported(kv);
   }
@@ -153,7 +160,7 @@ export class PositionKey {
     return false;
   }
 
-  /** Restarts at the first record, and warns of duplicates unless a later timestamp proves that the stream is new. */
+  /** Restarts at the first record. Warns of duplicates, unless `timestampMs` proves that the stream is a new one. */
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;

@@ -22,7 +22,7 @@ export interface Position {
 
 export interface StoredPosition extends Position {
   readonly kv: KeyValue;
-  /** The lease of the active copy, or 0. */
+  /** The lease id of the copy of the consumer that is handling records, or 0. */
   readonly worker: number;
   /**
    * Whether a consumer wrote this exact version of the key. If not, the key is a copy, for example from an import, and
@@ -55,8 +55,9 @@ export function isSame(one: Position, other: Position): boolean {
 }
 
 /**
- * Returns compares that succeed while the key holds this position. The compares ignore the worker field, so that a slow
- * handler can still commit after a takeover.
+ * Returns compares that succeed while the key holds this position, that is, while its value starts with
+ * `headOf(position)`. The worker field is ignored, so that a slow handler can still commit after another copy of the
+ * consumer has taken over.
  */
 export function stillAt(key: Uint8Array, position: Position): Compare[] {
   const head = headOf(position);

@@ -26,14 +26,14 @@ export const RANGE_FIELDS = ["prefix", "start", "end"];
 interface Leniency {
   /** Options of related calls, which may arrive in a shared object and clearly do not affect this call. */
   readonly ignores?: readonly string[];
-  /** Whether the method may be passed to `map` or an event emitter, which pass an index or a name as the options. */
+  /** Whether the method may be a callback of `map` or an event emitter, and so get an index or name as options. */
   readonly mayBeCallback?: boolean;
 }
 
 /** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
-  /** Maps each accepted name to true if it is a boolean option of this call. */
+  /** All accepted option names. The value is true if the option belongs to this call and must be a boolean. */
   readonly #passing: ReadonlyMap<string, boolean>;
   /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
   readonly #ownFields = new Set<string>();

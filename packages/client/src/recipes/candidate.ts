@@ -15,7 +15,7 @@ const TTL_SECONDS = 10;
 /** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */
 const LEAVE_MS = 500;
 
-/** One attempt to reach the head of a queue. */
+/** One attempt to acquire a lock or win an election. Contenders wait in a queue, and the one at its head wins. */
 export interface Candidacy {
   readonly queue: Queue;
   readonly value: Bytes;
@@ -63,7 +63,8 @@ class Candidate {
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
   async tryNow(): Promise<QueueEntry | null> {
-    // Check the queue before joining it. If two such candidates joined a queue at once, they could block each other.
+    // Read the queue before joining it. A candidate that joined a busy queue only to leave again could make another
+    // `tryNow` fail after the holder had left.
     const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
     if (entries.length > 0) return null;
     const entry = await this.#enqueue();
@@ -138,7 +139,8 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { entries, revision } = await this.#candidacy.queue.entries(query);
     const at = entries.findIndex((entry) => entry.key === key);
-    // After a process stall, the lease may have expired and the lock moved on, although the loss timer has not fired.
+    // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and
+    // another candidate may hold the lock, before any timer has reported the loss.
     if (at < 0 || lease.remainingMs === 0) {
       throw new RaftKvError("LEASE_NOT_FOUND", `the queue entry ${key} is lost`, { lease: lease.id });
     }

@@ -1,4 +1,7 @@
-/** A transaction's place in the queues of its keys. A turn is granted once no earlier turn conflicts with it. */
+/**
+ * A transaction that has had a conflict queues at each key that it uses (see `KeyTurns`). A turn is its place in those
+ * queues. The turn is granted, and the transaction runs again, once no earlier turn conflicts with it.
+ */
 export interface Turn {
   /** Maps each key name to true if the key is written, and to false if it is only read. */
   readonly keys: ReadonlyMap<string, boolean>;
@@ -6,14 +9,15 @@ export interface Turn {
   blockedIn: number;
   /** Whether the transaction keeps hitting conflicts. If so, transactions without a turn must not write these keys. */
   isUrgent: boolean;
-  /** Whether the transaction may run once ahead of its turn, to find out whether it still needs to write. */
+  /** Whether the transaction may run once before its turn is granted (see `inviteBehind`). */
   isInvited: boolean;
   /** Called when the turn is granted or invited. */
   wake: (() => void) | null;
 }
 
 /**
- * The limit for `inviteBehind`. Each invited waiter may invite two more, so a queue drains fast with few wasted runs.
+ * The number of waiters that `inviteBehind` invites at one key. Each of them may invite as many again, so a queue of
+ * transactions that write nothing drains quickly. If they do need to write, only a few have run in vain.
  */
 const INVITED_PER_KEY = 2;
 
@@ -70,9 +74,10 @@ export class KeyTurns {
   }
 
   /**
-   * Lets waiters run early at the keys that `turn` planned to write but did not. If a key already exists or a stock has
-   * run out, the waiters will probably not write either, so they need not run one at a time.
-   * @param used the keys of the last run, in the format of `Turn.keys`.
+   * Invites waiters to run early at each key that `turn` was expected to write but did not. For example, if a
+   * transaction finds an item sold out and writes nothing, the transactions behind it will probably write nothing
+   * either, so they need not run one at a time.
+   * @param used the keys that the last run of `turn`'s transaction used, in the format of `Turn.keys`.
    */
   inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
     for (const [name, isWriter] of turn.keys) {

@@ -44,16 +44,19 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 /** An internal body, which may use all of `Attempt` and not only `Stm`. */
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
-/** A read fails after the transaction's revision has been compacted this many times. */
+/** If the revision of a transaction's reads is compacted, a read moves to a newer revision at most this many times. */
 const RENEWALS_MAX = 3;
 
 /** One run of a transaction's body. */
 export class Attempt implements Stm {
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
-  /** The revision of all reads. The first read sets it, and it advances only if every key read so far is unchanged. */
+  /**
+   * The snapshot is the revision at which all keys are read, and the first read sets it. If that revision is compacted,
+   * the snapshot advances to the current revision, provided that every key read so far is unchanged.
+   */
   #snapshot: Promise<{ readonly revision: number }> | null = null;
-  /** The read set, by key name. Names are copies, because the caller may reuse its arrays before the commit. */
+  /** The keys that were read. Each is copied to a string, because the caller may reuse its array before the commit. */
   readonly #reads = new Map<string, KeyValue | null>();
   /** Compares that replace the default "unchanged" check of a key, by key name. */
   readonly #reliedOn = new Map<string, readonly Compare[]>();

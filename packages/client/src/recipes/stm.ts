@@ -8,20 +8,25 @@ import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { AttemptBody } from "./stm-attempt.js";
 
-/** The minimum timeout of a read, so that a run that has passed the deadline can still finish. */
+/**
+ * A "run" is one execution of a transaction's body. After a conflict, a transaction queues behind this client's other
+ * transactions on the same keys, and its place in that queue is its "turn" (see `KeyTurns`).
+ *
+ * Each read gets at least this timeout, so that a run that has passed the deadline can still finish.
+ */
 const READ_MS_MIN = 100;
 /** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
-/** A body keeps its turn for at least this long. */
+/** A slow body loses its turn, but only after at least this long. */
 const TURN_MS_MIN = 100;
 /** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
 /** Each conflict multiplies the maximum backoff by this factor, which quickly spreads out even 100 clients. */
 const PAUSE_GROWTH = 4;
 const PAUSE_RUNS_MAX = 64;
-/** A backoff lasts at most `ms` or `runs` runs of the body, whichever is longer. More would outlast the contention. */
+/** A backoff is capped at `ms`, or at the time of `runs` runs if that is longer, so as not to outlast contention. */
 const LONG_PAUSE = { ms: 1_000, runs: 8 };
-/** No backoff or turn may take more than this fraction of the transaction's time. */
+/** One backoff, or one run that holds a turn, may take at most this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
 /** After this many conflicts a transaction is urgent: the same client's new transactions may not overtake it. */
 const URGENT_CONFLICTS = 2;
@@ -127,7 +132,10 @@ class RetryLoop {
     return this.#signal === null ? { timeoutMs } : { timeoutMs, signal: this.#signal };
   }
 
-  /** An overdue body gives up its turn, because it may be waiting for a transaction that is queued behind it. */
+  /**
+   * Awaits a run of the body, and releases the turn if the run is overdue. The body may be waiting for another
+   * transaction that is queued behind this one, which would otherwise be a deadlock.
+   */
   async #limitTurn<T>(running: Promise<T>): Promise<T> {
     if (this.#turn === null) return running;
     const overdueMs = Math.max(TURN_MS_MIN, OVERDUE_FACTOR * this.#runMs);
@@ -143,7 +151,8 @@ class RetryLoop {
   async #commit(attempt: Attempt): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     const turn = this.#turn;
-    // A run that started ahead of its turn must not commit an update that would make the turn's holder conflict.
+    // A transaction may be invited to run before its turn, in case it has nothing to write. Such a run must not update
+    // a key at which it is still waiting, or the transaction ahead of it would get a conflict.
     const isEarly = turn !== null && turn.blockedIn > 0;
     if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
     // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
@@ -155,7 +164,8 @@ class RetryLoop {
 
   /** Backs off and waits for the turn. @throws {RaftKvError} TIMEOUT if there is no time for another run. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    // An invited run conflicted only with this client's own transactions, so it resumes waiting without a backoff.
+    // A run that was invited to start before its turn failed only because of this client's own transactions. Backoff is
+    // meant for conflicts with other clients, so the transaction just resumes waiting.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
     else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
@@ -190,7 +200,8 @@ class RetryLoop {
     const before = new Set(turns.inFrontOf(turn));
     await this.#wait(this.#spareMs / 2, turn);
     if (turn.blockedIn === 0 || turn.isInvited) return true;
-    // No queue has moved in half of the time, and the holders may have far longer timeouts. Run without a turn.
+    // Half of the spare time has passed, and the same transactions still hold the keys. Their timeouts may be far
+    // longer than this transaction's, so leave the queues and run without a turn.
     if (turns.inFrontOf(turn).every((other) => before.has(other))) {
       this.#leave();
       return true;

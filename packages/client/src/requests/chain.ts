@@ -22,7 +22,7 @@ export class Chain {
     this.#open += 1;
   }
 
-  /** Returns the error of an earlier batch that was rejected before sending, or else `own`, this batch's error. */
+  /** Returns `own`, a batch's validation error or null. Once one batch is invalid, all later ones get an error. */
   faultOf(own: RaftKvError | null): RaftKvError | null {
     if (this.#fault !== null) return brokenError(this.#fault);
     this.#fault = own;
@@ -30,9 +30,9 @@ export class Chain {
   }
 
   /**
-   * Records that a batch has settled, and returns the batches that the session may now mark as answered. A failed batch
-   * is held back until all other batches have settled. If it were marked earlier, the cluster would treat it as done
-   * and apply its successors that are still in flight.
+   * Records that a batch has settled, and returns the batches that the session may now report to the cluster as
+   * answered. The cluster applies a batch whose predecessor was reported as answered. A failed batch is therefore held
+   * back until all other batches have settled, so that its successors in flight are not applied.
    */
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[] {
     this.#open -= 1;

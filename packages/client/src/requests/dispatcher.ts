@@ -16,7 +16,6 @@ import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "./when-aborted.js";
 
-/** A request that is waiting to be retried. */
 class Delay extends Timed {
   readonly request: PendingRequest;
   constructor(request: PendingRequest) {
@@ -30,7 +29,6 @@ export class Dispatcher implements SessionTransport {
   readonly #finder: LeaderFinder;
   readonly #settings: Settings;
   readonly #sessions: SessionKeeper;
-  /** The deadlines of all unsettled requests. */
   readonly #deadlines = new Timeouts<PendingRequest>((request) => this.#expire(request));
   readonly #delays = new Timeouts<Delay>((delay) => this.#queue.add(delay.request));
   readonly #queue: SendQueue;
@@ -147,8 +145,9 @@ export class Dispatcher implements SessionTransport {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
-      // A read gets a new id, because the retry may reach the same node. With the old id, a watch could mistake a late
-      // reply to the first copy for its starting point, and miss events (F6).
+      // A read gets a new id, because the retry may reach the same node, which would then answer both copies. If they
+      // shared an id, a resent watch could take the reply to the first copy for the reply to the second. It would then
+      // assume the wrong start revision and miss events (F6).
       if (!request.call.isWrite) request.id = 0;
       this.#resend(request);
     }
@@ -241,7 +240,8 @@ export class Dispatcher implements SessionTransport {
   }
 
   /**
-   * A write is resent with the same id and order, because its session did not record the UNAUTHENTICATED error (F3).
+   * Resends a request that was rejected as UNAUTHENTICATED, or fails it if the login failed. A write keeps its id and
+   * its place in the session. That is safe because the cluster does not store this error as the write's result (F3).
    */
   #afterLogin(request: PendingRequest, failure: RaftKvError | null): void {
     if (request.ended) return;
@@ -252,11 +252,12 @@ export class Dispatcher implements SessionTransport {
     else this.#delays.add(new Delay(request), delayMs);
   }
 
-  /** Handles a batch that was rejected because its predecessor had not been applied. */
+  /** Handles an appender's batch that was rejected because the batch before it had not been applied. */
   #awaitPredecessor(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
-      // A predecessor with an unknown outcome may still be applied, and an earlier copy of this batch may then follow.
+      // An earlier batch has failed, so this one fails too. Its outcome is unknown if the earlier batch may still be
+      // applied and a copy of this batch went unanswered, because that copy may then be applied as well.
       const isUnknown = request.hasLostReply && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);

@@ -19,7 +19,8 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
 }
 
 /**
- * Returns the error for a node that is too old for the request. An earlier copy may have been applied elsewhere (C1).
+ * Returns the error for a request that the node's version does not support. If the request was sent before and its
+ * reply was lost, a newer node may have applied it, so the outcome is unknown (C1).
  */
 export function notUpgraded({ hasLostReply }: PendingRequest, address: string): RaftKvError {
   const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;

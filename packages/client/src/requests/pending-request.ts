@@ -7,13 +7,15 @@ import type { Session } from "./session.js";
 import { Timed } from "./timeouts.js";
 
 /**
- * A node's deadline is 10% shorter than the caller's, but by no more than this margin. A node that runs out of time
- * replies OVERLOADED, which proves that nothing was applied. If that reply came too late, the outcome would be unknown
- * (C1).
+ * The deadline that is sent to a node is earlier than the caller's, by 10% of the remaining time but at most by this
+ * margin. A node that runs out of time replies OVERLOADED, which proves that nothing was applied. The margin lets that
+ * reply arrive before the caller's timeout, at which the outcome would be unknown (C1).
  */
 const REPLY_MARGIN_MS = 100;
 
-/** An unsettled request, which is also a node in the list of deadlines. Only the dispatcher settles it. */
+/**
+ * An unsettled request. It extends `Timed` so that `Timeouts` can track its deadline. Only the dispatcher settles it.
+ */
 export class PendingRequest extends Timed {
   /** Assigned on the first send. A write keeps its id across connections. If 0, the next send assigns a new id. */
   id = 0;
@@ -28,7 +30,7 @@ export class PendingRequest extends Timed {
   /** The links in the session's list of unsettled writes. `Session` maintains them. */
   earlier: PendingRequest | null = null;
   later: PendingRequest | null = null;
-  /** The appender's chain, or null if the request is not a batch. */
+  /** The sequence of ordered batches (of an appender or stream writer) that the request belongs to, or null. */
   chain: Chain | null = null;
   /** The preceding batch. It is cleared when this batch settles. */
   after: PendingRequest | null = null;
@@ -36,7 +38,7 @@ export class PendingRequest extends Timed {
   waiter: PendingRequest | null = null;
   /** The id of the write that must be applied before this one, or 0. */
   predecessor = 0;
-  /** Whether the reply to an earlier copy was lost, so that the write may have been applied or may still be. */
+  /** Whether the write was sent before and got no reply, so that it may have been applied or may still be. */
   hasLostReply = false;
   /** The latest rejection and the node that sent it. Only rejections that guarantee no effect are kept. */
   refusal: { readonly reply: ErrorReply; readonly address: string } | null = null;

@@ -2,7 +2,6 @@ import type { ErrorReply } from "@raftkv/protocol";
 import { backoffMs } from "./backoff.js";
 import type { PendingRequest } from "./pending-request.js";
 
-/** The backoff for retryable errors that do not specify a delay. */
 const RETRY_MS = { first: 10, last: 500 };
 
 /** Caps the delay that a node may request, because that value is untrusted and ends up in a timer (C6, J). */
@@ -11,7 +10,7 @@ const WAIT_MS_MAX = 10_000;
 /** The number of times that a serializable read is rerouted at once before it starts to back off. */
 const REROUTES_MAX = 8;
 
-/** Delays are rounded up to a multiple of this, so that `Timeouts` needs few lists. */
+/** Delays are rounded up to a multiple of this, because `Timeouts` keeps one list for each distinct delay. */
 const DELAY_STEP_MS = 8;
 
 export type RetryState = Readonly<Pick<PendingRequest, "hasLostReply" | "refusals">> & {
@@ -32,7 +31,7 @@ export type RetryDecision =
   | { readonly kind: "reroute" }
   /** Resend as a new request in a new session. The old session expired, and the request had no effect. */
   | { readonly kind: "new session" }
-  /** Resend after the predecessor, which has not been applied yet. */
+  /** Resend an appender's batch once the batch before it has been applied. */
   | { readonly kind: "behind" }
   | { readonly kind: "later"; readonly delayMs: number };
 
@@ -45,7 +44,8 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
-      // A serializable read is rerouted without delay, so it needs a limit to avoid spinning when no node has data.
+      // These errors reroute the request. A serializable read may go to any node, so it is resent without delay. It
+      // needs a limit, or it would spin while no node can serve it.
       return state.mayBeStale === true && state.refusals >= REROUTES_MAX
         ? later(reply, state)
         : { kind: "reroute" };

@@ -21,7 +21,8 @@ export class SendQueue {
   #waiting: PendingRequest[] = [];
   readonly #priority = new SendPriority();
   #flushScheduled = false;
-  // Writes get odd ids and reads even ones, so that the ids of a session's writes are dense.
+  // Writes get odd ids and reads get even ids, from separate counters. A session limits the span between the ids of its
+  // unanswered writes, and reads must not use up that span.
   #lastWrite = -1;
   #lastRead = 0;
 
@@ -161,7 +162,7 @@ export class SendQueue {
   }
 }
 
-/** An old node would close the connection on an unknown request, or ignore its unknown fields. */
+/** A node before protocol version 3 would close the connection on a version 3 request, or ignore its new fields. */
 function isTooOld({ welcome }: Connection): boolean {
   return welcome !== null && welcome.version < VERSION_OF_STREAMS;
 }

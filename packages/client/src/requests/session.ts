@@ -28,7 +28,7 @@ export class Session {
     this.heardAt = heardAt;
   }
 
-  /** The session header of outgoing frames. Its `answeredBelow` never decreases. */
+  /** The header of outgoing frames. All writes with an id below `answeredBelow`, which never decreases, are done. */
   get header(): SessionPlace {
     return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
   }
@@ -42,7 +42,9 @@ export class Session {
     return now - this.heardAt > this.ttlMs;
   }
 
-  /** Records activity at the time the request started, because the reply may arrive long after the cluster saw it. */
+  /**
+   * Records activity as of the request's start, because the reply may arrive long after the cluster saw the request.
+   */
   heard({ dueAt, timeoutMs }: PendingRequest): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
   }
@@ -111,8 +113,9 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the session for new writes, or null if there is none or it may have expired. If a write in an expired
-   * session lost its reply, as is likely after a long stall, it could not be retried in a new session (C1).
+   * Returns the session for new writes, or null if there is none or it may have expired, as after a long stall. A write
+   * must not risk an expired session: if the reply were lost, a retry could not find out whether the write had been
+   * applied, and it would fail with OUTCOME_UNKNOWN (C1).
    */
   currentAt(now: number): Session | null {
     return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;

@@ -13,16 +13,20 @@ import type { StreamContext } from "./stream-context.js";
 
 const BACKOFF_MS = { first: 10, last: 500 };
 /**
- * Each page asks for about `bytes`, estimated from the previous page. Reading only one page ahead bounds memory use.
+ * Chunks are read in pages. The first page has `firstChunks` chunks. Each later page asks for about `bytes`, going by
+ * the average chunk size of the previous page. At most one page is prefetched, which bounds memory use.
  */
 const PAGE = { bytes: 1024 * 1024, firstChunks: 16, chunksMax: 4096 };
 
-/** A stream's state at one revision. `chunk` is the first sequence number of the chunk that a seek found. */
+/** A stream's state at one revision. `chunk` is the first sequence number of the chunk that was searched for. */
 export interface View extends Pick<StreamInfoReply, "revision" | "chunk"> {
   readonly stream: StreamInfo;
 }
 
-/** Fetches a stream's state and chunks for one read, and detects if the stream is replaced meanwhile (C11). */
+/**
+ * Fetches a stream's state and chunks for one read. A chunk is a key-value entry that holds the records of one append.
+ * The class detects if the stream is deleted and recreated during the read (C11).
+ */
 export class ChunkSource {
   readonly context: StreamContext;
   readonly name: Uint8Array;
@@ -71,9 +75,10 @@ export class ChunkSource {
   }
 
   /**
-   * Yields the view's chunks that start in [from, to), in the plan's order. No revision is pinned, so the read has no
-   * time limit. In exchange, it stops at the first page that does not match the view, and it misses chunks that are
-   * trimmed meanwhile.
+   * Yields the chunks that start at sequence numbers in [from, to), in the plan's order. Each page is read at the
+   * latest revision, so compaction cannot interrupt a long read. The stream may therefore have changed since `view`:
+   * chunks that were trimmed meanwhile are missing, and the iteration stops if a page comes from a lagging node or a
+   * recreated stream.
    */
   async *pages(view: View, from: number, to: number): AsyncGenerator<readonly KeyValue[], void, undefined> {
     if (from >= to) return;

@@ -8,7 +8,7 @@ import type { Start } from "./read-plan.js";
 import { recordsOf } from "./records.js";
 import type { StreamRecord } from "./records.js";
 
-/** Deleting an empty stream produces no event, so its followers poll at this interval. */
+/** The polling interval for an empty stream. It has no keys, so a watch would not report its deletion. */
 const EMPTY_POLL_MS = 5_000;
 
 /** A client's watches share their events, so each chunk is decoded once for all followers. */
@@ -17,9 +17,10 @@ const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
 
 /**
- * Reads a stream by sequence number up to its tail. With `follow`, the reader then watches from the revision at which
- * it saw the tail. If an unexpected chunk arrives, the reader fetches the stream's state again and resumes by sequence
- * number, so no record is skipped or repeated (C11).
+ * Reads a stream by sequence number up to its tail. The records are stored in chunks, one key per append. With
+ * `follow`, the reader then watches those keys from the revision at which it saw the tail. If a chunk does not start at
+ * the expected sequence number, the reader fetches the stream's state again and resumes at the next unread record, so
+ * no record is skipped or repeated (C11).
  */
 export class ForwardReader {
   readonly #source: ChunkSource;
@@ -90,7 +91,7 @@ export class ForwardReader {
     }
   }
 
-  /** Yields the view's records, and stops early if the chunks do not match the view. */
+  /** Yields the records that existed in `view`, and then follows if asked. Stops early at an unexpected chunk. */
   async *#readView(view: View): Pages {
     const to = Math.min(view.stream.next, this.#endSeq, this.#wanted + this.#source.plan.limit);
     for await (const chunks of this.#source.pages(view, this.#nextChunk, this.#isAtEnd ? 0 : to)) {
@@ -131,8 +132,8 @@ export class ForwardReader {
     for (const events of transactions) {
       for (const event of events) {
         if (event.kv === null) isDeleted ||= seqOf(event) >= this.#lastChunk;
-        // Once the newest chunk is deleted, the next chunk may belong to a new stream even if its number is as
-        // expected.
+        // If the newest chunk was deleted, the stream may have been deleted and recreated. A later chunk is then not
+        // trusted, even if it starts at the expected sequence number.
         else if (isDeleted || !this.#add(page, shared(event.kv))) return "gap";
       }
     }

@@ -86,7 +86,6 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
 
 const ENDED = new RaftKvError("CLOSED", "the reading was closed");
 
-/** Applies a read's limits on record count, total size and end time. */
 class Bounds {
   readonly #plan: ReadPlan;
   readonly #hasAny: boolean;

@@ -10,7 +10,7 @@ export interface Entry<Ticket> {
 export interface BatchSize {
   readonly records: number;
   readonly bytes: number;
-  /** A new part starts wherever the records' explicit timestamp changes. */
+  /** The number of parts. A part is a run of consecutive records with the same explicit timestamp, or with none. */
   readonly parts: number;
 }
 

@@ -8,7 +8,7 @@ import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "./endpoint-list.js";
 import type { Settings } from "../options/options.js";
 
-/** Starts a connection. Its replies go directly to the requester and bypass the pool. */
+/** Starts a connection. The pool sees only its `topology` events, not the replies to requests. */
 export type Dial = (address: string, clusterId: string | null, topology: TopologyListener) => Connection;
 
 /** Receives events from the pool as well as from its connections. */
@@ -79,9 +79,11 @@ export class ConnectionPool {
   }
 
   /**
-   * Dials the missing connections. The next attempt starts after `headStartMs`, or as soon as the previous one fails,
-   * so a silent endpoint does not cost a full timeout. `leader` is the open connection to `hint`, the last known
-   * leader.
+   * Dials the connections that are missing. Without a usable leader, endpoints are dialed one after another. Each
+   * attempt gets a head start of `headStartMs` unless it fails sooner, so a silent endpoint does not cost a full
+   * timeout.
+   * @param hint the last known leader.
+   * @param leader the open connection to that leader, or null.
    */
   seek(hint: LeaderHint | null, leader: Connection | null): void {
     if (this.#closed) return;
@@ -138,7 +140,7 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
-  /** Prefers the leader, `missing`, if it may be dialed. Otherwise returns the address with the fewest failures. */
+  /** Returns the address of the unconnected leader, `missing`, if it may be dialed, or else the least failing one. */
   #nextToDial(missing: LeaderHint | null, now: number): string | null {
     if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
@@ -224,7 +226,10 @@ export class ConnectionPool {
     );
   }
 
-  /** `askAgainAt` is cleared by the timer rather than on use, so that waiting requests are woken when a pause ends. */
+  /**
+   * A node that rejects a request gets no requests until `askAgainAt`. This method ends the pauses that are over. Only
+   * the timer calls it, and the timer then wakes the waiting requests.
+   */
   #endPauses(): void {
     const now = performance.now();
     for (const connection of this.#connections.values()) {

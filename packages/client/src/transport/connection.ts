@@ -39,16 +39,16 @@ export class Connection {
   readonly inFlight = new ByNumber<PendingRequest>();
   /** The node's handshake reply, or null until it arrives. */
   welcome: Welcome | null = null;
-  /** The `performance.now()` time until which no request that needs a leader is sent here, or 0. */
+  /** After a rejection, requests that need a leader avoid this node until this `performance.now()` time, or 0. */
   askAgainAt = 0;
   /** Whether this node has missed a leader change that another node reported. Such a node may never answer. */
   isSuperseded = false;
   /** Whether the node knows of no leader. */
   isLeaderless = false;
-  /** The number of consecutive rejections that caused a pause. A successful reply resets it. */
+  /** The number of pauses (see `askAgainAt`) since the last successful reply. It determines the backoff. */
   refusals = 0;
   answers = 0;
-  /** Whether the node has stopped replying. Range reads are not offloaded to it until it replies again. */
+  /** Whether the node, a follower, left range reads unanswered. It gets no more of them until it replies again. */
   isSlow = false;
 
   readonly #settings: Settings;
@@ -179,7 +179,7 @@ export class Connection {
     this.#frameBytes += bytes;
     request.connection = this;
     this.inFlight.set(request.id, request);
-    // A frame this large may fill the socket, and the caller must see the congestion before it sends more.
+    // Send a large frame at once. It may fill the socket, and the caller must see `congested` before it sends more.
     if (this.#frameBytes >= this.#settings.maxBufferedBytes) this.flush();
   }
 
@@ -239,7 +239,7 @@ export class Connection {
     return new Promise((resolve) => {
       let grace = setTimeout(() => {
         socket.terminate();
-        // If a test's fake timers swallowed one of the socket's callbacks, "close" is never emitted.
+        // Stop waiting for "close" eventually. A program's tests may use fake timers, under which it is never emitted.
         grace = setTimeout(resolve, CLOSE_GRACE_MS);
       }, CLOSE_GRACE_MS);
       socket.once("close", () => {

@@ -8,7 +8,6 @@ const REDIAL_MS = { first: 50, last: 1_000 };
 /** The maximum number of discovered addresses to keep, since nodes come and go during a client's life. */
 const LEARNED_MAX = 64;
 
-/** Errors that a retry will not fix. */
 const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
   "WRONG_CLUSTER",
   "UNSUPPORTED_VERSION",
@@ -60,7 +59,8 @@ export class Endpoints {
     const endpoint = this.get(address);
     endpoint.retryAt = performance.now() + backoffMs(endpoint.failures, REDIAL_MS);
     endpoint.failures += 1;
-    // An overloaded node drops some connections without a reply, so its earlier explanation is kept.
+    // A node with too many clients closes some connections without giving a reason. If this node has reported that it
+    // is full, keep that more helpful message.
     if (!endpoint.isFull || !(error instanceof HangUpError)) {
       endpoint.said = error.message;
       endpoint.isFull = error instanceof NoRoomError;
@@ -128,9 +128,10 @@ export class Endpoints {
   }
 
   /**
-   * Returns whether all the caller's endpoints belong to another cluster and all discovered addresses have failed. An
-   * endpoint of the caller that is merely down may still belong to this cluster. A discovered address only has to fail,
-   * because the members that `force-new-cluster` drops never return.
+   * Returns whether the cluster is gone from every known address. Each endpoint that the caller gave must have answered
+   * as a node of another cluster, because an endpoint that is merely down may come back. For an address that was
+   * discovered from a node, any failure is enough, because the members that `force-new-cluster` drops never answer
+   * again.
    */
   areAllForeign(): boolean {
     return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isForeign(one)));

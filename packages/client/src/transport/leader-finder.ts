@@ -18,7 +18,7 @@ import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
 import { wantedWaitMs } from "../requests/retry.js";
 
-/** A follower that helps with range reads is skipped if it has not replied for this long. */
+/** A follower that serves range reads for the leader (see `lessBusy`) is given up after this long without a reply. */
 const HELPER_MS = 250;
 /** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
 const NODE_BACKOFF_MS = { first: 20, last: 400 };
@@ -105,7 +105,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
         this.#leaderConnection() ?? this.#pool.firstOpen((one) => !one.isSuperseded && one.mayAsk);
       return (home !== null && home.mayAsk ? home : other) ?? this.#pool.firstOpen(() => true);
     }
-    // Prefer the single endpoint, but fall back to the leader if that node cannot serve, as just after its start.
+    // If the caller gave only one endpoint (`home`), read from that node. Use the leader instead while that node cannot
+    // serve, for example just after it has started.
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
@@ -200,16 +201,16 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   /**
-   * Reconnects to a node whose cluster has just formed, because only the handshake carries the cluster id. Without the
-   * id, the client would accept any later cluster at these addresses. A write that cannot be retried prevents the
-   * reconnect, since its outcome would become unknown (C1).
+   * Reconnects to a node that had no cluster id at the handshake, because its cluster had not formed yet. Only the
+   * handshake carries the id, and without the id the client would accept any later cluster at these addresses. The
+   * reconnect is skipped while a write that cannot be retried is in flight, since its outcome would become unknown
+   * (C1).
    */
   #reconnect(connection: Connection): void {
     if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
     connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
-  /** Adopts a leader hint unless it is stale. */
   #learn(hint: LeaderHint | null, source: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
     source.isSuperseded = false;

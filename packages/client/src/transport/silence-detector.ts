@@ -59,7 +59,8 @@ export class SilenceDetector {
     const { bytesRead } = this.#stream;
     if (bytesRead > this.#bytesRead) this.heard(now);
     this.#bytesRead = bytesRead;
-    // Outgoing bytes have moved, but more may still be buffered in the kernel, so the peer gets an extra timeout.
+    // The OS has accepted more outgoing bytes, so the link works. A ping still has to wait behind the bytes in the
+    // kernel's buffer, so the peer gets one extra timeout to answer.
     if (this.#progress.hasMoved(this.#stream)) this.heard(now + this.#timeoutMs);
   }
 }

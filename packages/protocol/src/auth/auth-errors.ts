@@ -2,7 +2,10 @@ function final<const Wire extends number | null>(wire: Wire, meaning: string) {
   return { wire, retryable: false, outcomeKnown: true, exitCode: 5, fact: null, meaning } as const;
 }
 
-/** Authentication errors. The first two have no wire number, because old clients get them too (see `MARKED_CODES`). */
+/**
+ * Authentication errors. The first two can also reach old clients, which would not understand a new wire number. They
+ * are therefore sent as INVALID_ARGUMENT with a marker (see `MARKED_CODES`).
+ */
 export const AUTH_ERRORS = {
   UNAUTHENTICATED: final(
     null,

@@ -17,11 +17,11 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["rangeend", "end"],
 ]);
 
-/** Shorter names would match as a prefix or suffix of too many options. */
+/** The minimum length of an abbreviation. A shorter one would match the start or end of too many options. */
 const PART_LENGTH_MIN = 3;
 /**
- * Only names of these lengths may have one or two typos. A typo in a short name often makes another word (`end`,
- * `env`).
+ * A name needs at least 5 letters for one wrong letter to count as a typo, and at least 10 for two. In a shorter name,
+ * one wrong letter often makes another word (`end`, `env`).
  */
 const ONE_TYPO_LENGTH = 5;
 const TWO_TYPOS_LENGTH = 10;

@@ -11,7 +11,7 @@ import type {
 import { ProtocolError } from "../errors.js";
 import { count, describe, text, tuple } from "../wire/values.js";
 
-/** Encodes a log's base as `[index, term, configuration]`. The configuration is the same JSON as in a log entry. */
+/** Encodes the point at which a compacted log starts. The configuration is the same JSON as in a log entry. */
 export function baseToWire(base: LogBase): readonly unknown[] {
   return [base.index, base.term, JSON.stringify(base.configuration)];
 }

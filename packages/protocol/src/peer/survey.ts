@@ -17,7 +17,7 @@ export interface SurveyResponse {
   readonly group: GroupId;
   readonly round: number;
   readonly term: Term;
-  /** An upper bound on the entries that the member has ever applied, and on the index of its configuration. */
+  /** A log index that is at least that of every entry the member has ever applied, and of its configuration entry. */
   readonly index: LogIndex;
 }
 

@@ -6,7 +6,7 @@ import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
 
 /** The smallest encoded entry: the headers of the entry, key and value, and four one-byte numbers. */
 const ENTRY_BYTES_MIN = 9;
-/** The encoded size of four 32-bit numbers. With this many bytes left, the fast path cannot overrun the frame. */
+/** The encoded size of four 32-bit numbers. `readUsualEntry` stays this far from the end of the frame. */
 const HEADS_BYTES_MAX = 20;
 
 /**

@@ -62,7 +62,6 @@ export function decodeNodeFrame(frameBytes: Buffer): NodeFrame {
   return frame;
 }
 
-/** Decodes a frame that is not a reply to a request. */
 function toNotice(frame: readonly unknown[]): NodeFrame {
   switch (frame[0]) {
     case NODE_FRAME_LEADER:
@@ -335,7 +334,6 @@ function toErrorReply(requestId: number, fields: readonly unknown[]): ErrorReply
   return { requestId, op: REPLY_ERROR, ...toRefusal(fields, 2) };
 }
 
-/** Decodes the seven fields of a refusal, starting at field `at`. */
 function toRefusal(fields: readonly unknown[], at: number): Refusal {
   const wire = fields[at];
   const code = isCount(wire) ? errorCodeOfWire(wire) : null;

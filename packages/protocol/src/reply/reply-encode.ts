@@ -209,7 +209,7 @@ export function encodeReplies(replies: readonly WireReply[], frameBytes: number)
   return frames;
 }
 
-/** `bytes` is the sum of `replyBytes`, which overestimates each reply. The size hint subtracts that margin. */
+/** `bytes` is the sum of `replyBytes`. Its generous overhead per reply is counted only once in the size hint. */
 function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
   return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);
 }

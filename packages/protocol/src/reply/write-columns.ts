@@ -10,7 +10,7 @@ const CACHE_LINE_BYTES = 64;
 const PREFETCHED_BYTES_MAX = 512;
 /** Byte strings up to this length are copied in a loop, which is faster than a native call. */
 const LOOP_BYTES_MAX = 40;
-/** For larger entries, a native copy is faster than `writeRun`. */
+/** `writeRun` is used only for entries up to this average size. For larger ones, a native copy is faster. */
 const RUN_ENTRY_BYTES_MAX = 512;
 /** `prefetch` stores its result here, because V8 would remove loads whose results are unused. */
 const PREFETCHED = new Int32Array(1);
@@ -39,7 +39,7 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** Returns the buffer that holds all of these entries. Returns null if there is no such buffer or they are large. */
+/** Returns the one buffer that holds all entries in [first, end), or null if there is none or they are too large. */
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
@@ -81,7 +81,8 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
     const b = source.getFloat64(next + 8, true);
     const c = source.getFloat64(next + 16, true);
     const d = source.getFloat64(next + 24, true);
-    // Copying through a double may change the bits of a NaN. If the sum reveals a NaN, copy integers instead.
+    // Copying through a double may change the bits of a NaN. The sum is NaN if any of the four values is, and the bytes
+    // are then copied as integers.
     if (Number.isNaN(a + b + (c + d))) {
       for (let i = 0; i < 32; i += 4) view.setInt32(at + i, source.getInt32(next + i, true), true);
       continue;
@@ -96,7 +97,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
   return at;
 }
 
-/** Reads each cache line of the values in advance. The cache misses then overlap, which halves the copying time. */
+/** Reads each cache line of the values before the copy. Overlapping the cache misses halves the copying time. */
 function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
   let seen = 0;
   for (let entry = first; entry < end; entry += 1) {

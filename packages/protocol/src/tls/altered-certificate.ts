@@ -16,7 +16,10 @@ export function isAltered(certificate: X509Certificate, all: readonly X509Certif
   return !issuers.some((issuer) => certificate.verify(issuer.publicKey));
 }
 
-/** Detects a root with a corrupted issuer or subject. Copying the intact name over the other repairs the signature. */
+/**
+ * Detects a root certificate whose issuer or subject name is corrupted. In a root the two names are equal, so each is
+ * copied over the other in turn. If the signature then verifies, the certificate was a root.
+ */
 function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   const [signed = raw] = partsOf(raw);
   const fields = partsOf(signed);

@@ -58,7 +58,7 @@ function writesOf(ops: readonly TxnOp[]): Write[] {
 
 function writesOfOp(op: TxnOp): Write[] {
   switch (op.kind) {
-    // Each append writes a new chunk key, which no other operation may write.
+    // An append cannot conflict: it writes a new key of its stream, which no other operation is allowed to write.
     case "append":
     case "get":
       return [];
@@ -83,7 +83,8 @@ function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
   /**
-   * `far` is the delete with the highest end so far. `other` has the highest end among the other operations' deletes.
+   * `far` is the delete with the highest end so far. A put cannot conflict with a delete of its own operation, so
+   * `other` is kept too: the delete with the highest end among all operations except that of `far`.
    */
   let far: Write | null = null;
   let other: Write | null = null;
@@ -102,7 +103,6 @@ function hasConflict(writes: Write[]): boolean {
   return false;
 }
 
-/** Sorts by key, with deletes before puts of the same key. */
 function inOrder(one: Write, two: Write): number {
   if (one.start !== two.start) return one.start < two.start ? -1 : 1;
   return Number(one.isPut) - Number(two.isPut);

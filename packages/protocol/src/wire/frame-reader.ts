@@ -6,7 +6,8 @@ import { ProtocolError } from "../errors.js";
 import { describe } from "./values.js";
 
 /**
- * The limit leaves room for TXN_DEPTH_MAX + 1 transactions, so that such a request fails alone, not its whole frame.
+ * The maximum nesting of arrays. A transaction that exceeds TXN_DEPTH_MAX by one level still fits, so it gets an
+ * ordinary error reply instead of making its whole frame invalid.
  */
 const DEPTH_MAX = 16;
 /** Only arrays up to this length are preallocated, so that a false length cannot waste memory. */
@@ -143,7 +144,6 @@ export class FrameReader {
     );
   }
 
-  /** Reads a big-endian integer of 1, 2 or 4 bytes. */
   #unsigned(size: number): number {
     const { frame } = this;
     const at = this.#pass(size);

@@ -4,11 +4,12 @@ import { isByteArray } from "./values.js";
 
 /**
  * Encodes the protocol's subset of MessagePack (docs/internals/protocol.md). A general encoder is two to four times
- * slower, and every put and reply passes through here. Frames are allocated from slabs with room in front for the
- * WebSocket header, so that header and frame go out in one write.
+ * slower, and every put and reply passes through here. Small frames are written one after another into a shared buffer
+ * of this size, called a slab. Each frame has room in front for the WebSocket header, so that header and frame go out
+ * in one write.
  */
 const SLAB_BYTES = 64 * 1024;
-/** A frame that is expected to exceed this size gets its own buffer, because it would rarely fit in a used slab. */
+/** A frame that is expected to exceed this size gets its own buffer. It would often not fit in the rest of a slab. */
 const SHARED_BYTES_MAX = 8 * 1024;
 /** The longest WebSocket frame header (RFC 6455, §5.2): opcode, length and mask. */
 export const HEAD_BYTES_MAX = 14;
@@ -99,7 +100,6 @@ function write(value: unknown): void {
   else throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
 }
 
-/** Writes an array of entries in the format of `keyValueToWire`. */
 function writeKeyValues({ bytesMax, columns }: WireKeyValues): void {
   writeArrayHead(columns.length);
   if (at + bytesMax > slab.length) grow(bytesMax);

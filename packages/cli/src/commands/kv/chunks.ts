@@ -9,7 +9,6 @@ export interface Span {
   readonly end: Uint8Array | null;
 }
 
-/** The maximum number of concurrent count requests. */
 const COUNTS_AT_ONCE = 64;
 
 export function spanOf(keys: Range<Uint8Array>): Span {
@@ -36,7 +35,6 @@ function overlap(one: Span, other: Span): Span | null {
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }
 
-/** Returns `otherwise` if the cluster is too old to support the request. */
 export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
   try {
     return await work;

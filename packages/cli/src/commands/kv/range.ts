@@ -33,7 +33,6 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
 
-/** Returns the requested range, which is all keys if KEY was omitted. */
 function range(argv: RangeArguments) {
   const { key } = argv;
   if (key !== undefined) return keyRangeOf({ ...argv, key });

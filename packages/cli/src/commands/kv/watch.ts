@@ -42,7 +42,10 @@ function eventLine({ key, kv, previous, revision }: Event, argv: WatchArguments)
   return lineOf("put", String(revision), shownKey, encodedBytes(kv.value, valueEncoding), ...before);
 }
 
-/** Returns a test for events on stream chunks. It checks the value too, since an ordinary key may look like a chunk. */
+/**
+ * Returns a function that tests whether an event is on a chunk, an internal key that holds a stream's records. The
+ * function checks the value too, since an ordinary key may look like a chunk's key.
+ */
 async function chunkTest(client: Client): Promise<(event: Event) => Promise<boolean>> {
   const { recordsOfKey, streamOfKey } = await import("@raftkv/client");
   let lastStream: Uint8Array = new Uint8Array(0);
@@ -50,7 +53,8 @@ async function chunkTest(client: Client): Promise<(event: Event) => Promise<bool
     const name = streamOfKey(key);
     if (name === null) return false;
     if (kv !== null) return recordsOfKey(kv) !== null;
-    // A trim deletes thousands of chunks in a row, so only the first deletion is looked up.
+    // A delete event has no value, so the previous value must be read. Trimming a stream deletes thousands of chunks in
+    // a row, so that is done only for the first of them.
     if (Buffer.compare(name, lastStream) === 0) return true;
     const before = await client.get(key, { revision: revision - 1 }).catch(() => null);
     if (before !== null && recordsOfKey(before) === null) return false;

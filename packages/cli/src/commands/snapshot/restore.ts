@@ -39,7 +39,6 @@ interface Where {
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
 }
 
-/** Restores one member if `--name` is given, and otherwise a whole local cluster. */
 export function restore(context: Context, argv: RestoreArguments): Promise<ExitCode> {
   const { dataDir, initialCluster, name } = argv;
   if (name === undefined && dataDir === undefined && initialCluster === undefined)
@@ -177,7 +176,8 @@ function tell(
     });
     return;
   }
-  // This is the contents hash, which matches `inspect`. The state hash does not, because a restore drops all sessions.
+  // With --control, print the hash of the keys and values, which the user can compare with `snapshot inspect`. The hash
+  // of the whole state would differ from that output, because a restore drops all sessions.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);

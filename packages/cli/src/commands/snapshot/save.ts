@@ -42,7 +42,6 @@ export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArg
 }
 
 const ERROR_BYTES_MAX = 64 * 1024;
-/** The signals on which the temporary file is deleted before the process exits. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** Downloads a snapshot to a temporary file, and renames the file once it is verified and synced. */
@@ -104,7 +103,7 @@ function requireWantedCluster(
 function requireWritable(path: string, { file, force }: SaveArguments): void {
   if (!existsSync(path)) return;
   const found = statSync(path);
-  // The final rename would replace any kind of file, even `/dev/null`.
+  // Only a regular file may be replaced, because the final rename would also replace a device such as `/dev/null`.
   if (!found.isFile())
     throw usageError(
       `${file} is ${found.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
@@ -209,7 +208,8 @@ async function receive(
     format: () => "saving {bar} {percentage}%",
     line: (percent) => `saving: ${percent}%`,
   });
-  // A snapshot contains the history in revision order and then the keys, so progress is the sum of both.
+  // A snapshot contains the history in revision order, and then the keys. Progress is measured as the revision reached
+  // plus the number of keys received.
   let [revision, keys] = [0, 0];
   const parser: SnapshotFileParser = new SnapshotFileParser("the received snapshot", {
     record: (key) => {

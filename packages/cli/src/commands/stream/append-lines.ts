@@ -6,7 +6,6 @@ import type { Encoding } from "../../input/byte-text.js";
 import { counted } from "../../input/numbers.js";
 import type { Ahead } from "./read-ahead.js";
 
-/** How long appends must stall before a warning is printed. */
 const STALLED_MS = 5_000;
 const LOOK_MS = 250;
 
@@ -33,7 +32,6 @@ export class LineAppender {
     return this.#taken - this.records;
   }
 
-  /** A suffix for error messages that says how many lines were appended. */
   get progress(): string {
     const { records } = this;
     return records === 0

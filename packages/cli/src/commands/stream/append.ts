@@ -31,7 +31,7 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
 const TIMEOUT = "5s";
 /** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
 const NO_TIMEOUT_MS = 24 * 86_400_000;
-/** The session must outlive a network outage, because only it records whether a batch was appended (F3). */
+/** The client's session lets the cluster recognize a resent batch, so it must outlive a network outage (F3). */
 const LONG_SESSION = { sessionTtlMs: 3_600_000 };
 /** After a signal, the time allowed for flushing the pending lines, and again for closing the session. */
 const ENDING_MS = 1_000;

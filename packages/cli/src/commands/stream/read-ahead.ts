@@ -8,7 +8,7 @@ import { recordLines } from "./record-lines.js";
 const ENDS_WITHIN_MS = 100;
 /** The maximum number of reads in the first batch. A pipe delivers up to 64 KiB per read. */
 const PIECES_MAX = 16;
-/** How much of a pipe is buffered. Reading to the end is the only way to detect that the producer has exited. */
+/** How far to read ahead in a pipe. Only by reaching its end can we tell that the producer has exited. */
 const AHEAD_BYTES = 64 * 1024 * 1024;
 /** The approximate memory overhead of one buffered piece. */
 const PIECE_BYTES = 256;
