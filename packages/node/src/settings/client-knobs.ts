@@ -158,7 +158,8 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 10_000_000,
     unit: "count",
-    description: "keys that one range delete or transaction may delete, compare, count or skip",
+    description:
+      "the most keys that one transaction or range deletion may touch, even if it only compares or counts them",
   },
   maxAnswerBytes: {
     default: 2 * MIB,
@@ -187,7 +188,8 @@ export const CLIENT_KNOBS = {
     min: 1,
     max: 1_000_000,
     unit: "count",
-    description: "keys of expired leases deleted per log entry, but always at least one whole lease",
+    description:
+      "the most keys of expired leases that one log entry deletes; a larger lease is still deleted in one entry",
   },
   maxConnections: {
     default: 4_096,

@@ -15,7 +15,7 @@ export const HTTP2_KNOBS = {
     min: 1,
     max: 10_000_000,
     unit: "count",
-    description: "open gRPC calls in total before each connection is limited to 64",
+    description: "once this many gRPC calls are open on the node, each connection may have only 64",
   },
   grpcMessageParts: {
     default: 65_536,
