@@ -125,8 +125,9 @@ export class Caller {
 }
 
 /**
- * Runs the read and returns a `StatusError` instead of throwing it. The node checks the leader lease after a read has
- * returned (R19). An error such as "compacted" depends on the data that was read, so it needs that check too.
+ * Runs the read, and returns any `StatusError` as a result instead of throwing it. The node checks the leader's lease
+ * only after a read has returned (R19). An error such as "compacted" could come from stale data, so the error must pass
+ * the lease check like any other result.
  */
 function runCatching<Result>(
   spec: ReadSpec<Result>,

@@ -101,7 +101,7 @@ export class Gate {
   }
 
   #refusalOf(call: Call<unknown>, isStream: boolean, isAllowedOnLearner: boolean): Status | null {
-    // The cached role may be stale, and a learner that was just promoted must not reject the call.
+    // Refresh the cached role before rejecting the call, because this member may have just been promoted.
     if (this.#isLearner) this.#refreshRole();
     if (this.#isLearner && !isAllowedOnLearner) return NOT_FOR_LEARNER;
     const hasGrace = isStream && !this.#isLeaderLost;

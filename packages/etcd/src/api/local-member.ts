@@ -32,7 +32,7 @@ export class LocalMember {
     return this.#id;
   }
 
-  /** The state machine, or null on a witness. While a snapshot is being installed, this is the previous one. */
+  /** The state machine, or null on a witness. During a snapshot install, the old state machine is returned. */
   get machine(): StateMachine | null {
     this.#machine = this.node.data()?.machine ?? this.#machine;
     return this.#machine;

@@ -6,7 +6,10 @@ import { NO_BYTES } from "../wire/index.js";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-/** Validates a new password and returns its bytes. Empty passwords are left to the node. @throws {StatusError} */
+/**
+ * Validates a new password and returns its bytes. An empty password passes here, because the node rejects it later.
+ * @throws {StatusError}
+ */
 export function newPasswordOf(request: {
   readonly password: string | Buffer;
   readonly hashedPassword: string;

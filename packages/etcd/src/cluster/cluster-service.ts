@@ -55,7 +55,10 @@ export function clusterRoutes(member: LocalMember): Route[] {
   ];
 }
 
-/** A new voter is a learner until it has caught up. etcd's clients see it as a voter even then, as they requested. */
+/**
+ * Returns whether etcd's clients should see the member as a learner. A member that was added as a voter (`willVote`) is
+ * a learner internally until it has caught up, but is reported as a voter from the start.
+ */
 export function isLearnerToEtcd({ role, willVote }: MemberInfo): boolean {
   return role !== "voter" && !willVote;
 }

@@ -64,7 +64,8 @@ export async function withWaiter<Result>(
   const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
   const prefix = prefixOf(name);
   const key = concatUnpooled(prefix, lease.toString(16));
-  // The writes must complete even if the call is canceled. An orphaned key blocks the queue until its lease expires.
+  // Use a detached caller, so that the writes complete even if the call is canceled. Otherwise the key could be left
+  // behind, and would block the queue until its lease expired.
   const detached = caller.detached();
   const { createRevision, hasOtherValue, revision } = await enqueue(detached, key, value, lease);
   try {
@@ -75,7 +76,7 @@ export async function withWaiter<Result>(
   }
 }
 
-/** Creates the key if it is missing. The result has no buffers, as a waiter could keep them for days (C7). */
+/** Creates the key if it is missing. Returns no buffers, because a waiter could keep them in memory for days (C7). */
 async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];

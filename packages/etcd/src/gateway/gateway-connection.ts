@@ -6,7 +6,7 @@ import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 
 export class GatewayConnection extends ServedConnection {
-  /** The unfinished responses. Only the first writes to the socket, and Node.js buffers the others separately. */
+  /** The unfinished responses. Only the first writes to the socket. Each later response has its own buffer. */
   readonly #responses = new Set<ServerResponse>();
   /** The latest request, which is the only one whose body can still be arriving. */
   #request: IncomingMessage | null = null;

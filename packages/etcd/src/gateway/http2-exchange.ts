@@ -48,8 +48,8 @@ export class Http2Exchange implements StreamListener {
   }
 
   /**
-   * Starts the handler once the request's body has arrived, because some clients fail on an earlier response. It does
-   * not wait for a streaming body, or for a body that has filled the flow-control window.
+   * Starts the handler once the request's body has arrived, because some clients fail on an earlier response. The
+   * handler starts sooner if the body is a stream of requests, or if the body has filled the flow-control window.
    */
   begin(): void {
     const { bodyBytesLeft, hasRequestEnded, receiveWindow } = this.#stream;
@@ -119,7 +119,7 @@ class Response extends EventEmitter {
   readonly #stream: Stream;
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
-  /** The writes of an error response. They wait for the end of the request's body, which curl requires. */
+  /** The writes of an error response, delayed until the request's body has ended. curl fails on an earlier response. */
   #heldBack: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {

@@ -6,7 +6,10 @@ import type { DecodeLimits } from "../wire/schema.js";
 const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
-/** A comma counts as this fraction of a list element in `DecodeLimits.parts`, as most commas separate fields. */
+/**
+ * A comma counts as this fraction of a part toward `DecodeLimits.parts`. The limit is meant for list elements and
+ * nested messages, but most commas only separate an object's fields.
+ */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
 /** An integer with this many digits may exceed 2^53. */
@@ -77,8 +80,8 @@ export class JsonReader {
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
-    // Decoding turns invalid UTF-8 into U+FFFD, so an invalid password could match a real one that contains U+FFFD. Use
-    // a lone surrogate instead, which is never accepted in a password.
+    // Decoding turns invalid UTF-8 into U+FFFD, so an invalid password could match a real one that contains U+FFFD. To
+    // prevent that, replace U+FFFD with a lone surrogate, which is never accepted in a password.
     const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;

@@ -2,7 +2,9 @@ import type { Socket } from "node:net";
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/** After this many election timeouts, calls are served even without a leader, since some (Status) need none. */
+/**
+ * After this many election timeouts, calls are served even without a leader, since calls like Status need no leader.
+ */
 const ELECTIONS_MAX = 3;
 
 type Times = Pick<ResolvedNodeOptions, "electionTimeoutMs" | "requestTimeoutMs">;
@@ -39,7 +41,7 @@ export class EarlyConnections {
     socket.on("close", proceed);
   }
 
-  /** Releases the connections once a leader is known. The node first calls this after it has loaded its data. */
+  /** Releases the connections once a leader is known. Ticks begin only after the node has loaded its data. */
   tick(nowMs: number, node: { readonly leader: object | null }): void {
     if (this.#hasStarted) return;
     this.#firstTickMs ??= nowMs;

@@ -191,7 +191,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       if (refusal !== null)
         response.writeHead(403, { "content-type": "text/plain" }).end(`${refusal.message}\n`);
       else if (served !== null) this.#serveJson(exchange, gatewayCallOf(this, request, response, served));
-      // The limit on HTTP requests does not count pages that are rendered but unsent. To bound their memory, abort the
+      // A rendered page stays in memory until the client reads it, and no other limit covers that memory. So abort the
       // response if the client already has too much unread data.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
       else this.host.page(request.resume(), response);

@@ -7,7 +7,7 @@ import type { FieldLimits } from "./limits.js";
 /** The approximate memory overhead of a nested message or a list element. */
 const PART_BYTES = 96;
 
-/** These calls finish within the request timeout. Any other call may wait for days. */
+/** The methods whose calls finish within the request timeout. Calls of other methods may wait for days. */
 const SHORT_LIVED: ReadonlySet<Method> = new Set([...Object.values(KV), ...Object.values(Lease)]);
 
 const SIZED_FIELDS = new WeakMap<MessageType<unknown>, readonly Field[]>();

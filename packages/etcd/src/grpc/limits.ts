@@ -14,7 +14,7 @@ const DEPTH_MAX = 256;
 const TEXT_BYTES_MAX = 64 * 1024;
 
 export interface FieldLimits {
-  /** The limit for all byte fields except values. It allows for a range end that is a key plus a zero byte. */
+  /** The limit for all byte fields except values. It is the key limit plus 1, as a range end may be a key plus "\0". */
   readonly keyBytes: number;
   readonly valueBytes: number;
   readonly textBytes: number;

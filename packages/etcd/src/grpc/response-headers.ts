@@ -1,7 +1,7 @@
 import { encodeHeaders } from "../http2/header-encoder.js";
 import type { Status } from "./status.js";
 
-/** Most clients limit trailers to 8 KiB, and percent-encoding can triple the size of a message. */
+/** Error messages are cut to this length, so that even percent-encoded they fit most clients' 8 KiB trailer limit. */
 const MESSAGE_CHARACTERS_MAX = 800;
 
 export const RESPONSE_HEADERS = encodeHeaders({ ":status": "200", "content-type": "application/grpc" });
@@ -16,7 +16,7 @@ export function trailersOf(status: Status | null, hasResponded: boolean): Buffer
   return hasResponded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]);
 }
 
-/** A header value must not start or end with a space, so such spaces are escaped too. */
+/** Percent-encodes a message. A leading or trailing space is encoded too, because a header value must not have one. */
 function percentEncoded(message: string): string {
   return message
     .slice(0, MESSAGE_CHARACTERS_MAX)

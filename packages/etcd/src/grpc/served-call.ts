@@ -17,7 +17,10 @@ const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
  */
 export const CALL_WORK_BYTES = 8 * 1024;
 
-/** A canceled request normally stays charged until the request timeout. Below this size, that is not worth a timer. */
+/**
+ * When a call is canceled, a timer releases its request's memory charge after the request timeout. A request smaller
+ * than this is not worth a timer, so its charge is released at once.
+ */
 const LINGERING_BYTES_MIN = 4 * 1024;
 
 /** The base class of gRPC and gateway calls. It dispatches requests to the handler and ends the call exactly once. */

@@ -12,8 +12,9 @@ import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 
 /**
- * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. It is reported to the node's
- * socket throttle in amounts of at least this size, which the throttle always allows per event-loop turn.
+ * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. The cost is reported to the
+ * node's socket throttle only once it adds up to this amount, because the throttle always allows a connection this much
+ * per event-loop turn.
  */
 const WORK_STEP_BYTES = 32 * 1024;
 /** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */
@@ -119,7 +120,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.socket.destroy();
   }
 
-  /** Cancels the streams, which would never end on their own. Unary calls may still complete. */
+  /** Cancels the streaming calls, which would never end on their own. Unary calls may still complete. */
   goAway(): void {
     for (const call of this.calls.all()) if (call.method.kind !== "unary") call.cancel(SERVER_STOPPED);
   }

@@ -223,7 +223,8 @@ export class Http2Connection {
       throw new ConnectionError(ERROR.protocol, "the first frame is not SETTINGS");
     if (type === FRAME.headers || type === FRAME.continuation || this.#blocks.isUnfinished) {
       if (type !== FRAME.headers) this.#budget.spend();
-      // A decoded header byte counts as an eighth of a received byte, because most come from the HPACK table.
+      // `take` returns the decoded size of the headers. Only an eighth of that size (`>> 3`) is charged as CPU cost,
+      // because decoding a header is usually just a cheap lookup in the HPACK table.
       return this.#blocks.take(frame) >> 3;
     }
     if (type === FRAME.data) this.#data(frame);

@@ -31,7 +31,7 @@ export class ControlBudget {
     );
   }
 
-  /** Adds tokens. The server does so when it sends data, because clients respond with window updates and pings. */
+  /** Adds tokens. Sending data earns tokens, because clients respond to data with window updates and pings. */
   earn(frames: number): void {
     this.#left = Math.min(this.#framesMax, this.#left + frames);
   }

@@ -16,8 +16,8 @@ const CONTROL_FRAMES_FOR_DATA = 4;
 /** Each finished response adds this many frames to the budget: a late request frame and a reset. */
 const CONTROL_FRAMES_FOR_END = 2;
 /**
- * A smaller DATA frame adds nothing to the budget, unless it completes a write. Otherwise a client could use a one-byte
- * window to earn four control frames for every byte.
+ * A DATA frame smaller than this adds nothing to the budget, unless the frame completes a write. Without this minimum,
+ * a client could use a one-byte window to earn four control frames for every byte.
  */
 const EARNING_BYTES_MIN = 1024;
 

@@ -21,7 +21,7 @@ export class Stream {
   hasRequestEnded = false;
   isClosed = false;
   rosterIndex = -1;
-  /** Window updates minus bytes sent. Adding the client's initial window size gives the send window. */
+  /** Window updates received minus bytes sent. The send window is this value plus the client's initial window size. */
   sendCredit = 0;
   /** The data waiting for window or socket space, starting at index `queueAt`. */
   queue: Uint8Array[] | null = null;

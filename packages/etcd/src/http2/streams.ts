@@ -41,7 +41,10 @@ export class Streams {
   /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
   #hasSkippedIds = false;
-  /** How far the client may exceed a stream's window until it acknowledges the smaller size in our SETTINGS. */
+  /**
+   * The bytes by which the client may exceed a stream's window. Until the client acknowledges our SETTINGS, it may
+   * still assume the protocol's default window, which can be larger than ours.
+   */
   #windowSlackBytes: number;
 
   constructor(options: StreamsOptions) {

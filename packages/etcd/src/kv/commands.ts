@@ -54,8 +54,8 @@ function getOf(request: RangeRequest): TxnGet {
     keysOnly: request.keys_only,
     countOnly,
   };
-  // Like etcd, this case reads the first `limit + 1` keys and sorts only those, when the response is built. The sort
-  // may need the values, so they are always fetched.
+  // If the request has a sort target but no sort order, etcd sorts only the first `limit + 1` keys. Fetch those keys
+  // here, and leave the sort to the code that builds the response. The sort may need the values, so fetch them too.
   if (!countOnly && sortsFirstKeysOnly(request))
     return { ...get, limit: limit + 1, keysOnly: false, extra: { revision, sortBy: "key", countAll: true } };
   const isOneKey = request.range_end.length === 0;
@@ -89,8 +89,8 @@ function comparesOf(request: CompareRequest): Compare[] {
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
   if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
     return [{ range, target, relation, operand: leaseNumberOf(operand) }];
-  // The outcome is known without reading any key. An empty range compares as 0. With a negative operand, every stored
-  // number gives the same outcome as 0 does.
+  // In two cases the outcome is known without reading any key. An empty range is compared as if it held the number 0. A
+  // negative operand is below every stored number, so comparing it with 0 gives the same outcome.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }

@@ -159,7 +159,7 @@ async function txn(
     : answered);
 }
 
-/** Reports that a write succeeded but its response failed. An ordinary error would make the client repeat it. */
+/** Reports that a write succeeded but its response failed. After an ordinary error, the client would write again. */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;
@@ -175,7 +175,10 @@ function readTxn(caller: Caller, command: Txn, linearizable: boolean): Promise<C
   });
 }
 
-/** Unlike in etcd, a transaction with only compares is linearizable, since the client did not allow stale reads. */
+/**
+ * A transaction is serializable (may read stale data) only if all its operations are ranges that allow this. Unlike in
+ * etcd, a transaction with only compares is not serializable, since the client never allowed stale reads.
+ */
 function isSerializable({ failure, success }: TxnRequest): boolean {
   const ops = [...success, ...failure];
   return ops.length > 0 && ops.every((op) => op.request_range?.serializable === true);

@@ -68,9 +68,9 @@ export class SplitTxn {
   }
 
   /**
-   * Chooses which reads to serve from history, and whether at the revision before or after the transaction. A read
-   * between two of the transaction's writes to its range stays in the transaction, because no revision shows that
-   * intermediate state.
+   * Chooses which reads to serve from history, and whether at the revision before or after the transaction. If the
+   * transaction writes to a read's range both before and after the read, then no revision shows the state that the read
+   * must see. Such a read is not deferred.
    */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));

@@ -37,7 +37,10 @@ interface Job {
   readonly pieces: Uint8Array[];
   /** The memory used by the earlier ranges of the same response. */
   readonly bytesBefore: number;
-  /** False until the first page has been read. After that, the job keeps its pages while it waits for memory. */
+  /**
+   * False until the first page has been read. If memory is short after the first page, the job discards that page. If
+   * memory is short after a later page, the job keeps its pages while it waits.
+   */
   isAdmitted: boolean;
 }
 

@@ -44,7 +44,8 @@ export class ResponseMemory {
   mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
     if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
-    // The oldest response ignores the memory of unfinished responses, because they are waiting for it to finish.
+    // The oldest response waits only for finished responses to be sent. Waiting for the memory of unfinished responses
+    // would deadlock, because those are themselves waiting for the oldest.
     return this.#finishedBytes <= this.#answerBytesMax;
   }
 
@@ -65,7 +66,7 @@ export class ResponseMemory {
     for (const other of this.#growing) {
       if (!this.mayGrow(other)) return;
       if (other.proceed === null) continue;
-      // Reserve its next page now, so that the waiting responses do not all resume at once.
+      // Reserve memory for this response's next page now, so that the waiting responses do not all resume at once.
       this.resize(other, other.bytes + PAGE_BYTES);
       other.proceed();
       other.proceed = null;

@@ -11,7 +11,10 @@ import type { Id } from "../wire/index.js";
  * limit is its own lease number. Larger and negative IDs are mapped to numbers at or above the limit.
  */
 const PLAIN_IDS = 2 ** 51;
-/** The write has succeeded when this error is sent. An ordinary error would imply that nothing was written. */
+/**
+ * The error for a write that succeeded but whose response cannot be built. It says that the write was carried out,
+ * because an ordinary error would imply that nothing was written.
+ */
 const ID_NOT_KNOWN = ownError(
   STATUS.unknown,
   "the request was carried out, but its response needs a lease ID that this lagging member does not know",

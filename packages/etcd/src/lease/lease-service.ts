@@ -68,7 +68,8 @@ async function timeToLive(
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
-  // etcd rounds the remaining time down to whole seconds, so even a new lease reports one second less than its TTL.
+  // In etcd, a new 10 s lease already reports a TTL of 9, because some time has passed and etcd rounds down. Here
+  // `remainingMs` can be exactly 10,000, so `ceil - 1` is used instead of `floor`, to report 9 in that case too.
   const times = {
     TTL: Math.max(0, Math.ceil(remainingMs / 1_000) - 1),
     grantedTTL: Math.ceil(ttlMs / 1_000),

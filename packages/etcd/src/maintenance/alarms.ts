@@ -15,7 +15,7 @@ export function refuseUnderAlarm({ machine }: LocalMember, grows: boolean): void
   if (grows) refuse(NO_SPACE);
 }
 
-/** Returns the alarms that clients raised and the alarms that this node detected. The latter clear automatically. */
+/** Returns the alarms that clients raised, plus those that this node detected. Detected alarms clear automatically. */
 export function alarmsOf(member: LocalMember, { diskFull, hashAlarm }: FoundAlarms): AlarmMember[] {
   const raised = (member.machine?.alarms ?? []).map((one) => ({
     memberID: toId(one.member),

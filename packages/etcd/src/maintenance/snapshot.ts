@@ -19,7 +19,8 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
     trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
-      // The total size is not known yet, so report a lower bound. It must not be 0, because clients treat 0 as the end.
+      // The total size is not known yet, so report a lower bound. Counting the digest keeps the bound above 0, which
+      // clients would treat as the end of the snapshot.
       const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
       await caller.wait<void>((resolve) => {
         call.onDrain = resolve;

@@ -14,7 +14,7 @@ import { encodedEvent, fragmentsOf } from "./event-responses.js";
 /** In a response, this ID refers to all watches of the stream, or to a watch that could not be created. */
 const NO_WATCH = -1;
 const FIRST_KEY = Uint8Array.of(0);
-/** Like etcd, we send one response per revision. More events than this at once are combined into one response. */
+/** Like etcd, we send one response per revision, unless `tell` delivers more than this many events at once. */
 const SPLIT_EVENTS_MAX = 64;
 /** Historical events are sent in batches of about this many. etcd uses a similar batch size. */
 const HISTORY_EVENTS = 1_000;
@@ -250,7 +250,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return `raftkv: a key must be at most ${this.#host.member.node.limits.keyBytes} bytes`;
   }
 
-  /** Waits for log replay, or a restarted member would report already acknowledged writes as new events (C10). */
+  /** Creates the watch after log replay. Otherwise a restarted member would report old writes as new events (C10). */
   #createAfterReplay(request: WatchCreateRequest): void {
     const replay = this.#watches.replay();
     if (replay === null) this.#create(request);
@@ -274,7 +274,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
-  /** Fails the stream, so that the client reopens it. Never reports "no leader", which clients treat as fatal. */
+  /** Fails the stream, so that the client reopens it. Passing `true` avoids "no leader", which is fatal to clients. */
   #failStream(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();
@@ -317,7 +317,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return false;
   }
 
-  /** Sends history in a microtask. The header needs the watch's position, which the node updates after `tell`. */
+  /** Sends history in a microtask, because the header needs `seenThrough`, which is updated only after `tell`. */
   #sendAtEndOfTurn(watch: OpenWatch): void {
     this.#catchingUp.add(watch);
     if (this.#isSendScheduled) return;
@@ -338,8 +338,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       if (hasRoom && seen < watch.createdRevision) continue;
       this.#catchingUp.delete(watch);
       if (watch.isMidRevision) continue;
-      // The header reports how far this watch has got. etcd reports the store's latest revision here, but a client that
-      // resumed from that revision would skip the events that have not been sent yet.
+      // The header carries the revision that this watch has reached. Unlike etcd, we do not report the store's latest
+      // revision, because a client that resumed from there would skip the events that have not been sent yet.
       this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
     }
   }

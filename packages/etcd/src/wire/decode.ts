@@ -30,7 +30,7 @@ class Reader {
     this.#limits = limits;
   }
 
-  /** Reads one message. If its field has occurred before, protobuf requires merging into that value, `earlier`. */
+  /** Reads one message. If the same field occurred before, `earlier` is its value, and protobuf requires a merge. */
   message(type: MessageType<unknown>, end: number, earlier: Fields | null, depth: number): Fields {
     this.#checkDepth(depth);
     const message = earlier ?? { ...(type.empty as Fields) };

@@ -30,7 +30,7 @@ export class Audit {
     return { user: user === null ? null : shownName(user.name), remote: login.address };
   }
 
-  /** Logs denials and failed logins. Each error code has its own rate limit, so no flood hides another code. */
+  /** Logs denials and failed logins. Each error code has its own rate limit, so a flood of one cannot hide another. */
   refused(login: Login, { code, message }: Pick<RequestRefusal, "code" | "message">): void {
     if (isDenial(code) || code === "LOGIN_FAILED")
       this.#lines.warn(`refused: ${code}`, { audit: code, ...this.actor(login) }, `refused: ${message}`);
@@ -40,7 +40,7 @@ export class Audit {
     if (result.kind === "refused" && isDenial(result.code)) this.refused(login, denialOf(result));
   }
 
-  /** Changes are not rate-limited, because an attacker could then hide one change behind many others. */
+  /** Logs every change. With a rate limit, an attacker could hide one change behind many others. */
   changed(actor: Actor, change: AuthChange, isKnown: boolean): void {
     const line = `${isKnown ? "changed" : "may have changed"} the users: ${described(change)}`;
     this.#logger.info({ audit: change.kind, ...actor }, line);

@@ -33,9 +33,10 @@ export interface Authenticator {
   refusalOf(login: Login, need: AccessLevel): RequestRefusal | null;
   /**
    * Waits until this member has applied every write that was acknowledged before the call, then resolves with null.
-   * Call it before denying a request, because this member's permissions may be outdated. It does not wait if no leader
-   * is known. After one second it gives up and resolves with a retryable refusal. Send that refusal instead of the
-   * denial, because clients treat a denial as final.
+   * Call this method before denying a request, because this member's permissions may be outdated.
+   *
+   * If no leader is known, the method does not wait. If catching up takes over a second, the method resolves with a
+   * retryable refusal. Send that refusal instead of the denial, because clients treat a denial as final.
    */
   catchUp(): Promise<RequestRefusal | null>;
 }

@@ -47,7 +47,7 @@ export class Authority implements Authenticator {
   readonly #ofSocket = new WeakMap<Socket, Login>();
   /** The start time of the latest completed catch-up, and whether a leader confirmed it. */
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
-  /** False until a leader first confirms that this node has caught up. Until then, its users may be outdated. */
+  /** False until a leader first confirms that this node has caught up. Until then, `users()` may be outdated. */
   #wasCurrent = false;
   #tryAtMs = 0;
 
@@ -144,7 +144,8 @@ export class Authority implements Authenticator {
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
-    // The log shows the name only if such a user exists, because people sometimes type a password as the name.
+    // The audit log resolves the name to a user, so a name that matches no user is never logged. This matters because
+    // people sometimes type a password as the name.
     this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
     return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
@@ -224,8 +225,8 @@ export class Authority implements Authenticator {
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
     if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
-    // Tickets are checked only after a first catch-up with the leader. Do that in advance, because the leader may be
-    // gone by the time the first ticket arrives.
+    // Tickets are checked only after a first catch-up with the leader. Catch up now, because the leader may be gone by
+    // the time the first ticket arrives.
     this.#tryAtMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }

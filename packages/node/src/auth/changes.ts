@@ -48,7 +48,7 @@ export function validatePassword(password: Uint8Array): RequestRefusal | null {
   return { code: "INVALID_ARGUMENT", message };
 }
 
-/** Checks a change against this node's settings. The state machine must not, as settings differ by node (F1). */
+/** Checks a change against this node's settings. Settings differ by node, so the state machine cannot do this (F1). */
 export function checkSettings(change: AuthChange, context: ChangeContext): RequestRefusal | null {
   const { options, users } = context;
   if (change.kind === "enable")

@@ -24,7 +24,7 @@ export class Login {
     return this.#certified ?? this.proven;
   }
 
-  /** Returns the user's number, or 0 if anonymous. A certificate maps to the user that currently has its name. */
+  /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */
   numberIn(users: UsersView | null): number {
     return this.#certified === null ? this.proven : (users?.named(this.#certified)?.number ?? 0);
   }

@@ -11,8 +11,10 @@ interface Use {
 
 /**
  * Tracks when each token of etcd's API was last used on this member, so that a token in use outlives its signed expiry
- * time. etcd's clients never renew a token, because etcd extends its lifetime on every use. The two maps (generations)
- * approximate an LRU cache: when `#young` is full, it replaces `#old`, whose tokens are evicted.
+ * time. This is needed because etcd extends a token's lifetime on every use, so etcd's clients never renew a token.
+ *
+ * The two maps (generations) approximate an LRU cache: when `#young` is full, it replaces `#old`, whose tokens are
+ * evicted.
  */
 export class TokensInUse {
   readonly #ttlMs: number;

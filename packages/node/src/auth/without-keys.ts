@@ -1,6 +1,6 @@
 /**
- * An error report shows a stored key in quotes or in hex. This matches from the first such key to the end of the last,
- * because a key may itself contain quotes.
+ * An error report shows a stored key in quotes or in hex. A key may itself contain quotes, so its end cannot be found
+ * reliably. The pattern therefore matches everything from the start of the first key to the end of the last.
  */
 const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 

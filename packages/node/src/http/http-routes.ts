@@ -63,8 +63,8 @@ async function answer(
       const failure = failureOf(options);
       const added = protocols.health(url.searchParams);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
-      // A node that is replacing its damaged store with a snapshot counts as alive. If a liveness probe restarted the
-      // node, the snapshot transfer would start over.
+      // A node that is replacing its damaged store with a snapshot ("healing") reports 200. Otherwise a liveness probe
+      // would restart the node, and the snapshot transfer would start over.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
       else json(response, 200, { status: "ok", ...added });
       return;

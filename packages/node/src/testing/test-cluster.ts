@@ -67,7 +67,7 @@ export async function startCluster(nodes: TestNodes, timeoutMs: number): Promise
   // Having a leader does not prove that every node started, because a majority suffices to elect one.
   for (const failure of nodes.failures.values()) throw failure;
   // The nodes do not log, so without this warning a test would see only a client timeout. The warning is passed as a
-  // string, because Node.js rejects an Error from another VM context.
+  // string, because `emitWarning` rejects an Error that was created in another VM context.
   nodes.onFailed = ({ code, message }) => process.emitWarning(message, { code });
   return cluster;
 }

@@ -24,7 +24,8 @@ export interface LeaderWait {
 
 /**
  * The nodes of one cluster in this process, with real sockets, logs and stores in a temporary directory. Nodes are
- * started individually, so a test can form, change and damage the cluster. Other tests should use `startTestCluster`.
+ * started individually, so a test can form, change and damage the cluster. A test that only needs a running cluster
+ * should use `startTestCluster`.
  */
 export class TestNodes {
   readonly dir = mkdtempSync(join(tmpdir(), "raftkv-test-"));
@@ -165,7 +166,7 @@ export class TestNodes {
   }
 
   #plan(name: string, settings: RawNodeOptions): NodeOptions {
-    // The environment is empty, so that stray variables cannot affect a test.
+    // Pass an empty environment (`{}`), so that stray variables cannot affect a test.
     return this.#keep(
       parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}),
     );

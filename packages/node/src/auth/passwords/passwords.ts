@@ -17,7 +17,7 @@ import {
 
 /** A wrong password pauses the queue for this multiple of its hashing time, so guessing cannot fill a core. */
 const REST_FACTOR = 3;
-/** The pause also delays correct passwords, so it is capped for expensive hashes and busy machines. */
+/** The cap on that pause. The pause delays correct passwords too, so a slow hash must not make it very long. */
 const REST_MS_MAX = 300;
 /** Hashing drops to low priority after this many wrong passwords in a row, each within `GUESSING_MS` of the last. */
 const GUESSES_MIN = 5;
@@ -62,8 +62,8 @@ export class Passwords {
   readonly #queue: FairQueue<Job>;
   /**
    * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. The
-   * cache is checked only when a login reaches the front of the queue. Otherwise an attacker could test guesses against
-   * the cache without waiting in the queue.
+   * cache is checked only when a login reaches the front of the queue, so that an attacker cannot use the cache to test
+   * guesses without waiting.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
   readonly #hadWrongPassword = new WeakSet<object>();
@@ -125,7 +125,7 @@ export class Passwords {
     const own = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
     // While authentication is off, any client can list the users, so timing need not hide which ones exist.
     if (own === null && !users.enabled) return null;
-    // Version 0.2.0 could store the hash of an empty password. An empty password must never match.
+    // Empty passwords are filtered out. They must never match, even though version 0.2.0 could store a hash of one.
     const forms = [password, legacyForm]
       .filter((form) => form !== null)
       .filter((form) => !isEmptyPassword(form));
@@ -147,7 +147,7 @@ export class Passwords {
     return null;
   }
 
-  /** Returns the digest for `#proven`. Unlike scrypt, it distinguishes passwords by their trailing zero bytes. */
+  /** Returns the digest for `#proven`. Passwords that differ only in trailing zero bytes get different digests. */
   #digestOf(password: Uint8Array): Buffer {
     return createHmac("sha256", this.#digestKey).update(password).digest();
   }

@@ -65,7 +65,8 @@ export function newSecret(hash: string): Secret {
 
 /**
  * scrypt uses the password as an HMAC key. HMAC pads a short key with zero bytes and replaces a long key with its
- * digest (RFC 2104 §2), so "pw" and "pw\0" would hash alike. The returned byte distinguishes such passwords.
+ * digest (RFC 2104 §2), so "pw" and "pw\0" would hash alike. This function returns a byte for the salt that tells such
+ * passwords apart: the number of trailing zero bytes, or a special value for a long password.
  */
 function paddingMark(password: Uint8Array): number {
   if (password.length > HMAC_BLOCK_BYTES) return LONGER_THAN_A_BLOCK;
