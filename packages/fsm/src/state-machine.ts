@@ -235,7 +235,7 @@ export class StateMachine {
     return results;
   }
 
-  /** A command needs no loading if it will not be executed, because it is a retry or its session refuses it. */
+  /** Whether the command's data must be loaded. A retry, or a command that its session refuses, needs no data. */
   #mustLoad(command: Command): command is LoadedCommand {
     const { sessions, settings } = this.#state;
     const reader = this.#reader;

@@ -6,8 +6,8 @@ const SPREAD = 0x9e37_79b1;
  * A hash map from ids to short-lived objects such as in-flight requests. It uses linear probing.
  *
  * V8's `Map` would keep such objects alive for seconds. A `Map` allocates a new table whenever deleted entries fill the
- * current one, and the old table points to the new one. Once an old table has been promoted, it keeps all later tables
- * and their contents alive until a full GC. With 256 puts in flight, a minor GC then takes 18 ms instead of 2.
+ * current one, and the old table points to the new one. An old table that has reached the old generation keeps all
+ * later tables and their contents alive until a full GC. With 256 puts in flight, a minor GC then takes 18 ms, not 2.
  */
 export class ByNumber<T extends object> {
   #numbers = new Float64Array(SLOTS_MIN);

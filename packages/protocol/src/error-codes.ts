@@ -353,8 +353,9 @@ export type ErrorCode = keyof typeof ERRORS;
 export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
- * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the numeric detail. An old
- * client would close the connection on an unknown code number, but it ignores the detail of INVALID_ARGUMENT.
+ * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the numeric detail. They get no
+ * wire numbers of their own, because an old client closes the connection on an unknown number. Old clients simply
+ * ignore the detail of INVALID_ARGUMENT.
  */
 export const MARKED_CODES: readonly ErrorCode[] = [
   "UNKNOWN_GROUP",

@@ -128,7 +128,7 @@ export function answerHello(
     return refuse(new RaftKvError("UNSUPPORTED_VERSION", message));
   }
   if (hello.clusterId !== null && node.clusterId === "") {
-    // The node may be about to join the expected cluster, so this error is retryable.
+    // The node has no cluster yet but may be about to join the expected one, so it returns a retryable error.
     const message = `node ${node.nodeName} is of no cluster yet, the client wants ${hello.clusterId}`;
     return refuse(new RaftKvError("UNAVAILABLE", message));
   }

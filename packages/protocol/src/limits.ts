@@ -4,7 +4,10 @@ import { RaftKvError } from "./errors.js";
 export interface Limits {
   /** The size of one message in either direction. It must fit the largest request. */
   readonly frameBytes: number;
-  /** The number of requests and nested operations in one message. A lone transaction may have `operationsInTxn`. */
+  /**
+   * The number of requests and nested operations in one message. A message with a single transaction may exceed this
+   * limit, up to `operationsInTxn`.
+   */
   readonly frameRequests: number;
   readonly keyBytes: number;
   readonly valueBytes: number;
@@ -13,7 +16,7 @@ export interface Limits {
   readonly watchesPerConnection: number;
   /** The number of keys in one range reply. Clients fetch the rest in further pages. */
   readonly rangeEntries: number;
-  /** Older nodes do not report this. See `appendLimitsOf`. */
+  /** Absent if the node is too old to report these limits. `appendLimitsOf` then returns the defaults. */
   readonly append?: AppendLimits;
 }
 

@@ -67,7 +67,7 @@ export interface PutExtra {
   /** Whether to keep the current lease or expiry time. The key must exist. */
   readonly keepLease: boolean;
   /**
-   * Allows a key that looks like the key of a stream's chunk, as long as that stream does not exist. Imports use it.
+   * Allows a key that looks like a stream's chunk key, as long as that stream does not exist. Imports set this flag.
    */
   readonly anyKey: boolean;
 }
@@ -90,7 +90,7 @@ export interface TxnAppend {
   readonly matchSeq: number | null;
   /** The fencing token, which is empty if there is none. */
   readonly fence: Uint8Array;
-  /** The client's timestamp, or null to use the leader's time. It is capped at the leader's time. */
+  /** The client's timestamp, which is capped at the leader's time. With null, the leader's time is used. */
   readonly timestampMs: number | null;
 }
 export interface TxnDelete {

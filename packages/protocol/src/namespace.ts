@@ -65,7 +65,7 @@ export class Namespace {
       case Op.txn:
         return { ...reply, results: reply.results.map((result) => this.#result(result)) };
       case Op.leaseTimeToLive: {
-        // A lease may also have keys outside the namespace.
+        // Drops the lease's keys that are outside the namespace.
         const { length } = this.prefix;
         const own = reply.keys.filter((key) => this.prefix.equals(key.subarray(0, length)));
         return { ...reply, keys: own.map((key) => key.subarray(length)) };

@@ -29,7 +29,7 @@ export interface DecisionContext {
   readonly state: MachineState;
   /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
-  /** The first entry of a term renews all leases (F5). For that entry, the log time of the renewal. Otherwise null. */
+  /** The log time at which this entry renews all leases, or null. Only a term's first entry renews them (F5). */
   readonly renewedMs: number | null;
 }
 
@@ -85,7 +85,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** Handles an append that needed a store lookup first: the stream is new, or its periodic `lookAhead` was due. */
+/** Handles an append that needed a store lookup first, because the stream is new or `lookAhead` was due. */
 function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);

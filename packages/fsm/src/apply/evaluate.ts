@@ -69,7 +69,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "leaseGrant":
       return grantLease(command.ttlMs, command.chosen ?? null, context);
     case "leaseRevoke":
-      // Revoking an existing lease goes through `decide`, because the lease may have keys.
+      // The lease does not exist, because revoking an existing lease is handled by `decide`.
       return refused("LEASE_NOT_FOUND", { lease: command.lease });
     case "leaseKeepAlive": {
       const keepAlive = (lease: number) => ({ lease, ttlMs: state.leases.keepAlive(lease, state.logTimeMs) });
@@ -174,8 +174,8 @@ function grantLease(
   // lease has it, or if old versions of keys still use it for a different id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
     return refused("LEASE_EXISTS", { lease });
-  // Both the index and the spare number are taken. The session does not record OVERLOADED, so a retry is executed
-  // again, at a new index and thus with a new lease number.
+  // A lease's number is the entry's index, or a spare number if the index is taken. Here both are taken. The session
+  // does not record OVERLOADED, so a retry is executed again, at a new index and thus with a new number.
   if (leases.has(lease)) return refused("OVERLOADED", { lease });
   const { leasesMax } = state.settings;
   if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });

@@ -145,7 +145,7 @@ class Loader implements Loaded {
   readonly #current: CurrentKeys;
   readonly #written: KeyRange[] = [];
   readonly #appendedTo = new Set<string>();
-  /** The remaining number of keys that gets may scan without returning them. Scans block later entries (C7). */
+  /** How many more keys the gets may scan without returning them. The limit exists because scans block writes (C7). */
   readonly #skips: { left: number };
   #compared = 0;
   /** The number of keys found so far by range deletes and by the gets in `stale`. */
@@ -195,7 +195,7 @@ class Loader implements Loaded {
     this.leases.set(lease, await this.#keysOf(lease));
   }
 
-  /** Skips leases without keys, since a lookup takes three thread round trips and thousands of leases may be due. */
+  /** Skips the store lookup for a lease without keys. Lookups are slow, and thousands of leases may be due at once. */
   async #keysOf(lease: number): ReturnType<Store["loadLease"]> {
     return this.#state.leases.keysOf(lease) > 0 ? this.#store.loadLease(lease) : [];
   }

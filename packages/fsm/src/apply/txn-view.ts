@@ -30,7 +30,7 @@ interface Written {
 export class TxnView {
   readonly #before: KeysBefore;
   readonly #written = new Map<string, Written>();
-  /** The subset of #written that was put. Scanning it is cheap, whereas #written can hold 100,000 deleted keys. */
+  /** The entries of #written that had a put. `keys` scans this set, because #written can hold 100,000 deletes. */
   readonly #puts = new Set<Written>();
   /** Deleted ranges with more than NOTED_KEYS_MAX keys. */
   readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
@@ -56,7 +56,7 @@ export class TxnView {
     return written === undefined ? this.#before.peek(key) : this.#afterWrites(written, false);
   }
 
-  /** Counts the puts per lease. A put may rewrite a key that is already attached, so the lease may gain fewer keys. */
+  /** Counts the puts per lease. This is an upper bound on the keys gained, since a key may already have the lease. */
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#written.values()) {

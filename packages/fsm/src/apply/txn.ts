@@ -102,7 +102,10 @@ class TxnPlan {
   readonly #loaded: Loaded | null;
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
-  /** The keys that were put or incremented, or deleted after an append. None may belong to a newly created stream. */
+  /**
+   * The keys that were put or incremented, or that were deleted after an append. The transaction is refused if one of
+   * these keys is in the range of a stream that the transaction creates.
+   */
   readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
   /** The number of keys found by range deletes, and by range gets that overlap the transaction's own writes. */
@@ -290,7 +293,7 @@ class TxnPlan {
       yield;
     }
     const more = entries.length < matching.length;
-    // `#get` stops at the limit and reports no count. A get in key order does the same here, unless `countAll` is set.
+    // A get in key order that hits its limit reports no count, as in `#get`, unless `countAll` is set.
     return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 

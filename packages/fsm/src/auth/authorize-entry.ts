@@ -63,9 +63,9 @@ export function authorizeEntry(
 }
 
 /**
- * Only a session's owner may use it, because session ids can be guessed and sessions hold results (A5). A session
- * opened before authentication was enabled has no owner. To claim such a session, a client must acknowledge, and so
- * discard, all results in it.
+ * Only a session's owner may use the session, because session ids can be guessed and sessions hold results (A5).
+ * A session opened before authentication was enabled has no owner. A client may claim such a session only if its entry
+ * acknowledges all stored results. The results are then discarded, so the client cannot read them.
  */
 function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
@@ -83,9 +83,9 @@ export function ownerOf({ user, isForwarded }: CommandReader, { users }: Machine
 }
 
 /**
- * Finishes authorizing an entry. `forbidden` holds the leases that have a key which the user may not write. A command
- * that names such a lease is refused, without revealing the key. The exception is a keep-alive that also names
- * permitted leases. It still renews them, and each forbidden lease is replaced by lease 0, which never exists.
+ * Finishes authorizing an entry. `forbidden` holds the leases with a key that the user may not write. A command that
+ * names such a lease is refused, without revealing the key. The exception is a keep-alive that also names permitted
+ * leases. The permitted leases are renewed, and each forbidden lease is replaced by lease 0, which never exists.
  */
 export function withoutForbidden(
   command: Command | null,

@@ -35,7 +35,7 @@ export class LeaseGuard {
     return forbidden;
   }
 
-  /** Must be called whenever any user's entry may attach `key` to the lease. */
+  /** Drops the cached users who may not write `key`. Must be called whenever an entry may attach `key` to the lease. */
   attaching(lease: number, key: Uint8Array): void {
     const passed = this.#passed.get(lease);
     const mayWrite = (rights: Rights): boolean => rights.writable.has(key);

@@ -25,7 +25,10 @@ export interface User {
   readonly name: string;
   /** The user's initial `number`. It never changes, so sessions use it to identify their owner. */
   readonly id: number;
-  /** Identifies the user in entries and login tokens. A password change assigns a new one, ending logins (A5). */
+  /**
+   * Identifies the user in entries and login tokens. A password change assigns a new number, which invalidates the
+   * user's logins (A5).
+   */
   readonly number: number;
   readonly secret: Secret;
   /** Sorted by name. */

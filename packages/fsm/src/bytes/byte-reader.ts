@@ -50,7 +50,8 @@ export class ByteReader {
     let low = 0;
     for (let shift = 0; shift < 32; shift += 8) low |= this.byte() << shift;
     const high = this.byte() + this.byte() * 0x100;
-    // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
+    // Skips the multiplication if `high` is 0. V8 would make even 0 * 2 ** 32 a double, which slows down later
+    // arithmetic.
     return high === 0 ? low >>> 0 : high * 2 ** 32 + (low >>> 0);
   }
 

@@ -52,7 +52,7 @@ export type Command =
   | { readonly kind: "expire"; readonly keys: readonly Uint8Array[] }
   /** Raises the store's revision to at least `revision`. With `compact`, also compacts up to `revision`. */
   | { readonly kind: "revisionRaise"; readonly revision: number; readonly compact: boolean }
-  /** Records the wall-clock time as `originMs`, its offset from log time. 0 means that the voters disagree (F11). */
+  /** Records `originMs`, which is wall-clock time minus log time, or 0 if the voters' clocks disagree (F11). */
   | { readonly kind: "calendar"; readonly originMs: number }
   /** Resumes expiry and stream trimming, which restoring a backup can suspend. */
   | { readonly kind: "expiryResume" }
@@ -76,7 +76,7 @@ export interface ChosenLease {
 export interface StreamUpkeep {
   readonly kind: "streamUpkeep";
   readonly name: Uint8Array;
-  /** The stream's settings `version` when the trim point `seq` was computed. If it has changed, `seq` is ignored. */
+  /** The stream's settings version when the trim point `seq` was computed. `seq` is ignored if the version is stale. */
   readonly version: number;
   readonly seq: number;
   /** The cluster's wall-clock time (F11), or 0 if no majority agrees on it. With 0, nothing is removed by age. */
@@ -93,7 +93,7 @@ export interface Envelope {
   readonly answeredBelow: number;
   /**
    * The sequence number that must be applied first, or 0. If the predecessor was refused, this command is refused
-   * permanently. A client must not acknowledge a refused command while a successor may still be in flight.
+   * permanently. Acknowledging a refusal erases it, so a client must not do that while a successor may be in flight.
    */
   readonly predecessor: number;
   /** The requesting user's number. Absent or 0 if there is no user. */

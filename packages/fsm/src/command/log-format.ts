@@ -20,7 +20,7 @@ import { NewerFormatError } from "../errors.js";
 export const LOG_FORMAT = 7;
 /** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
-/** Renewing a lease requires write permission on its keys, and the range of all keys is stored in one form. */
+/** From this format on, renewing a lease needs write permission on its keys, and "all keys" has one stored form. */
 export const PERMISSIONS_FORMAT = 7;
 /** Adds streams, counters, per-key expiry and the features that etcd's API needs. */
 export const STREAMS_FORMAT = 6;

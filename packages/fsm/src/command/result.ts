@@ -52,7 +52,7 @@ export type CommandResult =
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
-  /** A retried command was executed at `revision`. Its result was too large to keep, or the user may not see it. */
+  /** Answers a retry whose original result was too large to keep, or is hidden from the user. It ran at `revision`. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
 
@@ -129,7 +129,7 @@ export interface Refused {
   readonly facts: Readonly<Record<string, number>>;
   /** The key for which a permission is missing, truncated if it is long. */
   readonly key?: Uint8Array;
-  /** The stream that caused the refusal, with its current fence. A transaction may name several streams. */
+  /** The stream that caused the refusal, since a transaction may name several, and that stream's current fence. */
   readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }
 
@@ -137,7 +137,7 @@ export function refused(code: RefusalCode, facts: Readonly<Record<string, number
   return { kind: "refused", code, facts };
 }
 
-/** Sessions store refusals without counting their size, so the stream name in a refusal is truncated. */
+/** A stream name in a refusal is truncated to this length, because sessions store refusals without a size limit. */
 const REFUSED_NAME_BYTES_MAX = 128;
 
 /** Creates a refusal that names a stream. The name is copied, because the refusal outlives the entry's buffer. */

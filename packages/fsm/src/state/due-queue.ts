@@ -1,4 +1,4 @@
-/** An item with a deadline in log time. `dueMs` may increase at any time, but decreasing it requires `add`. */
+/** An item with a deadline in log time. `dueMs` may increase at any time. After a decrease, call `add` again. */
 export interface Due {
   readonly id: number;
   dueMs: number;

@@ -28,7 +28,7 @@ export interface Settings {
   readonly leasesMax: number;
   /** The maximum number of keys per lease, since a single entry must delete them all. */
   readonly leaseKeysMax: number;
-  /** The maximum number of keys that one clock entry deletes. The entry always expires at least one whole lease. */
+  /** The most keys that one clock entry deletes. The first expired lease is deleted whole, even if it has more keys. */
   readonly leaseExpiryKeysMax: number;
   /** The newest log format that the leader may propose (see `LOG_FORMAT`). It never decreases. */
   readonly logFormat: number;
@@ -85,7 +85,10 @@ export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): 
   }
 }
 
-/** Throws `NewerFormatError` if `logFormat` is too new. It is encoded before any setting that a newer format adds. */
+/**
+ * Throws `NewerFormatError` if the `logFormat` setting is too new. Settings added by newer formats are encoded after
+ * `logFormat`, so this error is thrown before an unknown setting is reached.
+ */
 export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMAT): Partial<Settings> {
   const settings: { -readonly [Name in keyof Settings]?: Settings[Name] } = {};
   for (let left = reader.varint(); left > 0; left--) {

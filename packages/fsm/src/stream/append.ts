@@ -68,7 +68,10 @@ export class StagedAppends {
     return [...this.#staged.values()].filter(({ stream }) => stream === null).map(({ name }) => name);
   }
 
-  /** Returns the put that stores the records, and the client's result. See `isOccupied` for `occupied`. */
+  /**
+   * Returns the put that stores the records, and the client's result. `occupied` is true if the stream is new and its
+   * range already holds ordinary keys.
+   */
   stage(
     append: TxnAppend,
     occupied: boolean,
@@ -121,7 +124,7 @@ function isFencedOff(carried: Uint8Array, { fence, settings }: Stream): boolean 
   return carried.length === 0 ? settings.requireFence : compareBytes(carried, fence) !== 0;
 }
 
-/** Timestamps never decrease, whatever the clocks of leaders and clients do. */
+/** Builds the new chunk's header. Its timestamp is never below the previous chunk's, even if a clock goes back. */
 function headAt({ seq, offset, ordinal, timestampMs }: ChunkPosition, append: TxnAppend): ChunkHead {
   const count = countRecords(append.records);
   return { seq, offset, ordinal, timestampMs: Math.max(timestampMs, append.timestampMs ?? 0), count };

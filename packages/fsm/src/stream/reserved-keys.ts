@@ -60,7 +60,7 @@ export async function isOccupied(name: Uint8Array, store: Store, state: MachineS
   return found.entries.length > 0;
 }
 
-/** Checks whether the store is empty beyond the stream's tail. If so, appends can skip a lookup from then on. */
+/** Checks whether the store has no keys beyond the stream's tail. If so, later appends need not look up their key. */
 export async function lookAhead(stream: Stream, store: Store): Promise<void> {
   const { name, next } = stream;
   stream.isBlankAhead = await store.isBlank({ ...streamRange(name), start: chunkKey(name, next) });

@@ -9,7 +9,7 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
-/** The number of appends between checks of `Stream.isBlankAhead`. A check pays off only after hundreds of appends. */
+/** The number of appends between checks of `Stream.isBlankAhead`. A check costs as much as hundreds of appends save. */
 export const APPENDS_PER_LOOK = 1_024;
 
 /**

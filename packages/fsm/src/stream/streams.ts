@@ -28,7 +28,10 @@ export class Streams {
   /** The number of records that this replica has appended since it was opened. Not replicated. */
   appended = 0;
   readonly vacated = new VacatedNames();
-  /** New streams whose key range was found empty. The key is the command's own name buffer, so no finding is reused. */
+  /**
+   * The names of streams about to be created whose key range was found empty. The set holds each command's own name
+   * buffer and compares by identity, so a later command with the same name never sees a stale result.
+   */
   readonly foundBlank = new WeakSet<Uint8Array>();
 
   /** Includes streams that are being deleted. */

@@ -1,6 +1,6 @@
 import { nameOf } from "../bytes/bytes.js";
 
-/** A stream with fewer stored keys is not remembered, since scanning its tombstones takes only milliseconds. */
+/** A stream with fewer chunks than this is not remembered, since scanning its tombstones takes only milliseconds. */
 const LONG_CHUNKS = 1_000;
 const NAMES_MAX = 4_096;
 
@@ -10,7 +10,7 @@ const NAMES_MAX = 4_096;
  * ordinary key is written in their range. It is not replicated, since the scan gives the same answer (F1).
  */
 export class VacatedNames {
-  /** Oldest first. A name stays here when a new stream reuses it, because the tombstones stay too. */
+  /** Oldest first. A name is kept even if a new stream reuses it, because the old stream's tombstones remain. */
   readonly #names = new Set<string>();
 
   get isEmpty(): boolean {

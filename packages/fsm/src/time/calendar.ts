@@ -58,8 +58,8 @@ export class Calendar {
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    // A forward jump may just undo an earlier setback, and that part of the jump is not a gap. Corrections are seldom
-    // exact, so any jump of at least half of `#setBackMs` is treated as one.
+    // A forward jump may just undo an earlier setback, and that part of the jump is not a gap. Clock corrections are
+    // seldom exact, so any jump of at least half of `#setBackMs` is treated as a correction.
     else if (gapMs >= this.#setBackMs / 2) {
       const returnedMs = Math.min(gapMs, this.#setBackMs);
       gapMs -= returnedMs;
@@ -70,7 +70,7 @@ export class Calendar {
     this.#state = "current";
   }
 
-  /** Called when log format 7 starts to replicate the calendar. Until then, `history` differed between replicas. */
+  /** Called when log format 7 starts to replicate the calendar. Clears `history`, which differed between replicas. */
   becomeReplicated(): void {
     this.history.clear();
     this.#state = "lapsed";

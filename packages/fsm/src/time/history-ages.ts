@@ -3,7 +3,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 
 /** The last revision in each interval of this length is sampled. */
 const SLOT_MS = 100;
-/** Old samples are thinned out until they are this fraction of their age apart. A year takes a few hundred samples. */
+/** Samples are thinned out until their distance is about this fraction of their age. A year needs a few hundred. */
 const SPACING = 1 / 10;
 
 interface Sample {
@@ -25,8 +25,8 @@ export class HistoryAges {
     const samples = this.#samples;
     if (samples.at(-1)?.revision === revision) return;
     samples.push({ atMs, revision });
-    // Each new sample evicts at most one old sample, whose neighbors must be within `SPACING` of their age from each
-    // other. The oldest sample is never evicted.
+    // Each new sample evicts at most one old sample. A sample can be evicted if the distance between its two neighbors
+    // is at most `SPACING` times the age of the newer neighbor. The oldest sample is never evicted.
     const spare = samples.findLastIndex((_, at) => {
       const [before, after] = [samples[at - 1], samples[at + 1]];
       if (before === undefined || after === undefined) return false;

@@ -1,7 +1,6 @@
 /**
  * The leader's log time (F5). The clock starts when the first entry of the term is applied, at the state machine's log
  * time, and then follows a monotonic clock. Nothing expires early, because the time without a leader is not counted.
- * Timestamps that this server issued in earlier terms but never committed are ignored.
  */
 export class LogClock {
   #lastMs = 0;
@@ -19,8 +18,8 @@ export class LogClock {
   }
 
   /**
-   * Returns the timestamp for a new entry, in whole milliseconds, or 0 while the clock is stopped. A low timestamp is
-   * harmless, because the state machine keeps the largest one that it has seen.
+   * Returns the timestamp for a new entry, in whole milliseconds, or 0 while the clock is stopped. A timestamp of 0 is
+   * harmless, because the state machine's log time is the largest timestamp that it has seen.
    */
   stampMs(nowMs: number): number {
     const base = this.#base;

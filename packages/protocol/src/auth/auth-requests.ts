@@ -133,7 +133,7 @@ function wantKind<Kind>(kinds: readonly Kind[], value: unknown, name: string): K
   throw new RequestFault(`the kind of ${name} is none of 1 to ${kinds.length}`);
 }
 
-/** As in etcd, an empty name is not an error here. A query for it simply finds nothing. */
+/** Accepts an empty name, as etcd does. A query for the empty name simply finds nothing. */
 function wantName(value: unknown): string {
   if (typeof value !== "string") throw new RequestFault(`the name is ${describe(value)}: text is wanted`);
   const limit = AUTH_NAME_BYTES_MAX;

@@ -219,7 +219,7 @@ function wantName(value: unknown): string {
 
 function wantAddress(value: unknown): string {
   const port = typeof value === "string" ? Number(ADDRESS.exec(value)?.[1] ?? 0) : 0;
-  // The pattern also matches invalid addresses such as `10.0.0.256:7501`, which no member could dial.
+  // `URL.canParse` rejects invalid addresses that the ADDRESS pattern lets through, such as `10.0.0.256:7501`.
   const isAddress = typeof value === "string" && value.length <= 300 && URL.canParse(`ws://${value}`);
   if (isAddress && port >= 1 && port <= 65_535) return value;
   throw new RequestFault(`the peer address is ${describe(value)}: host:port or [ipv6]:port is wanted`);

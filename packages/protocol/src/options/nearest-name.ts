@@ -20,8 +20,8 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 /** The minimum length of an abbreviation. A shorter one would match the start or end of too many options. */
 const PART_LENGTH_MIN = 3;
 /**
- * A name needs at least 5 letters for one wrong letter to count as a typo, and at least 10 for two. In a shorter name,
- * one wrong letter often makes another word (`end`, `env`).
+ * The minimum name lengths at which one or two wrong letters count as a typo. In a very short name, one wrong letter
+ * often makes another word (`end`, `env`).
  */
 const ONE_TYPO_LENGTH = 5;
 const TWO_TYPOS_LENGTH = 10;

@@ -8,7 +8,7 @@ export { mistakenName, nearestName } from "./nearest-name.js";
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
 
-/** Only these options take an object. A field that holds an object is not a misspelling of any other option. */
+/** The options whose value is an object. A field that holds an object can be a misspelling only of one of these. */
 const TAKE_OBJECTS: ReadonlySet<string> = new Set(["tls", "headers", "from", "end", "settings"]);
 
 /** Returns the option that `field` was clearly meant to be, or null if the field may be the program's own. */
@@ -22,7 +22,9 @@ export function misspeltOption(given: object, field: string, names: readonly str
   return isSection && !TAKE_OBJECTS.has(meant) ? null : meant;
 }
 
-/** Returns whether an unknown field is an error. By default only a misspelling is, see RAFTKV_UNKNOWN_OPTIONS. */
+/**
+ * Returns whether an unknown field is an error. Only misspellings are, unless RAFTKV_UNKNOWN_OPTIONS says otherwise.
+ */
 export function isRefused({ isMistake }: { readonly isMistake: boolean }): boolean {
   const mode = process.env["RAFTKV_UNKNOWN_OPTIONS"]?.trim().toLowerCase();
   return isMistake ? mode !== "warn" : mode === "refuse";

@@ -4,7 +4,7 @@ import { count, describe, text, tuple } from "../wire/values.js";
 /** Two unsigned 64-bit integers, big-endian. */
 const PING_BYTES = 16;
 
-/** A watermark: a term and index that a server has synced. If it later has less, it has lost data (R27). */
+/** A watermark: a term and log index that a server has synced. A server later found below it has lost data (R27). */
 export interface LogFloor {
   readonly serverId: string;
   readonly term: number;
@@ -28,7 +28,7 @@ export function floorsFromWire(value: unknown): LogFloor[] {
   });
 }
 
-/** Encodes a watermark as the payload of a WebSocket ping. Members of older versions accept any ping payload. */
+/** Encodes a watermark as the payload of a WebSocket ping. This is safe for older members, which ignore the payload. */
 export function encodeFloorPing({ index, term }: LogFloor): Buffer {
   const bytes = Buffer.alloc(PING_BYTES);
   bytes.writeBigUInt64BE(BigInt(term), 0);

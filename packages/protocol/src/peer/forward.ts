@@ -10,7 +10,10 @@ const ANSWERS = 2;
 
 /** The calls that a member forwards to the leader in one event-loop turn. */
 export interface ForwardCalls {
-  /** Whether an active client uses less than its fair share. If so, the leader throttles the busier clients (C5). */
+  /**
+   * Whether an active client uses less than its fair share of the cluster. If so, the leader throttles the busier
+   * clients (C5).
+   */
   readonly hasLightClients: boolean;
   /** The member's session, or 0. Its writes with a sequence number below `answeredBelow` have been answered (F3). */
   readonly session: number;

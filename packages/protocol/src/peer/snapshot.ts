@@ -14,15 +14,16 @@ import type { SurveyMessage } from "./survey.js";
 
 /**
  * The messages of a snapshot transfer, which has its own connection (C5). Each carries the leader's term (R23) and a
- * transfer id. The leader assigns the id, and the follower sends 0 until it has learned it.
+ * transfer id. The leader assigns the id, and the follower sends 0 until it has learned the id.
  * - `fetch`: the follower requests the chunks from `next` on. An unknown id starts a new transfer.
  * - `begin`: the leader has opened a snapshot, which covers the log up to `base`.
  * - `chunk`: one numbered chunk of the snapshot.
  * - `ack`: the follower has received all chunks before `next`.
  * - `done`: the follower has installed the snapshot.
  *
- * A member with a damaged store may fetch from any other member, using term 0 (R26). Its first `fetch` has id 0, and
- * there `next` is the lowest log index that the snapshot must cover. The other member can decline with `done` and id 0.
+ * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0
+ * and `next` is not a chunk number but the lowest log index that the snapshot must cover. The other member can decline
+ * by sending `done` with id 0.
  */
 export type SnapshotMessage = {
   readonly group: GroupId;

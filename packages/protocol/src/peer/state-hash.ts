@@ -12,7 +12,7 @@ export interface StateHashMessage {
   /** 64 hex digits. If `asks` is true, the receiver should reply with its own hash. */
   readonly hash: string;
   readonly asks: boolean;
-  /** The sender's software version. Other versions may encode the same state differently and get a different hash. */
+  /** The sender's software version. It is sent because different versions may hash the same state differently. */
   readonly version: string;
 }
 

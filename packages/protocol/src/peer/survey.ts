@@ -17,7 +17,7 @@ export interface SurveyResponse {
   readonly group: GroupId;
   readonly round: number;
   readonly term: Term;
-  /** A log index that is at least that of every entry the member has ever applied, and of its configuration entry. */
+  /** An upper bound on the indexes of all entries that the member has ever applied, and of its latest configuration. */
   readonly index: LogIndex;
 }
 

@@ -98,7 +98,7 @@ function readReply(reader: FrameReader): Reply {
   const length = reader.arrayHead();
   if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is wanted`);
   if (length !== RANGE_REPLY_FIELDS) return toReply(reader.values(length, 3));
-  // The last field of a range reply may hold thousands of entries, so `readColumns` reads it without allocating them.
+  // A range reply's last field may hold thousands of entries. `readColumns` reads them without an object per entry.
   const fields = reader.values(length - 1, 3);
   if (fields[1] !== Op.range) return toReply([...fields, reader.value(3)]);
   return {

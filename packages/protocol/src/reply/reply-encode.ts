@@ -209,7 +209,10 @@ export function encodeReplies(replies: readonly WireReply[], frameBytes: number)
   return frames;
 }
 
-/** `bytes` is the sum of `replyBytes`. Its generous overhead per reply is counted only once in the size hint. */
+/**
+ * `bytes` is the sum of `replyBytes`, which adds REQUEST_OVERHEAD_BYTES to every reply. That is far more than a reply
+ * needs, so the size hint for `pack` includes this overhead only once.
+ */
 function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
   return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);
 }

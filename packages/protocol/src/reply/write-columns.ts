@@ -14,7 +14,7 @@ const LOOP_BYTES_MAX = 40;
 const RUN_ENTRY_BYTES_MAX = 512;
 /** `prefetch` stores its result here, because V8 would remove loads whose results are unused. */
 const PREFETCHED = new Int32Array(1);
-/** This is cached because `Buffer` is a getter on the global object, which V8 would call on every access. */
+/** Buffer's `copy` method is cached, because the global `Buffer` is a getter that V8 would call on every access. */
 const { copy } = Buffer.prototype;
 
 /**
@@ -39,7 +39,10 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** Returns the one buffer that holds all entries in [first, end), or null if there is none or they are too large. */
+/**
+ * Returns the buffer that holds all entries in [first, end). Returns null if the entries are in different buffers or
+ * their average size exceeds RUN_ENTRY_BYTES_MAX.
+ */
 function commonSource({ numbers, sources }: KeyValueColumns, first: number, end: number): Buffer | null {
   const source = sources[2 * first] as Buffer;
   for (let at = 2 * first + 1; at < 2 * end; at += 1) if (sources[at] !== source) return null;
@@ -97,7 +100,7 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
   return at;
 }
 
-/** Reads each cache line of the values before the copy. Overlapping the cache misses halves the copying time. */
+/** Reads each cache line of the values before the copy, so the cache misses overlap. This halves the copying time. */
 function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
   let seen = 0;
   for (let entry = first; entry < end; entry += 1) {

@@ -76,7 +76,7 @@ export function takesExtra(op: unknown): boolean {
   return op === Op.put || op === Op.leaseGrant;
 }
 
-/** The highest revision that `revisionRaise` may set. Later writes must still get safe integers (below 2^53). */
+/** The highest revision that `revisionRaise` may set. It leaves room for later revisions to stay below 2^53. */
 const RAISED_REVISION_MAX = 2 ** 52;
 const LEASE_BYTES = 8;
 

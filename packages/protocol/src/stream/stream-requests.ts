@@ -10,7 +10,7 @@ import { describe } from "../wire/values.js";
 
 const CHANGES = { create: 1, fence: 2, trim: 3, delete: 4 } as const;
 const LIMIT_SETTINGS = ["keepMs", "keepBytes", "keepRecords", "deleteEmptyMs"] as const;
-/** The highest first sequence number of a stream. Later ones must stay safe integers, of at most 16 digits. */
+/** The highest sequence number at which a stream may start. It leaves room for later numbers to stay below 2^53. */
 const START_SEQ_MAX = 2 ** 52;
 
 /** @param predecessor the id of the session's write that must be applied first, or 0. */

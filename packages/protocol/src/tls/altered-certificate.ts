@@ -1,6 +1,9 @@
 import { X509Certificate } from "node:crypto";
 
-/** The OIDs of MD2, MD5 and SHA-1 with RSA. Old roots use them, and some OpenSSL builds cannot verify them. */
+/**
+ * The OIDs of MD2, MD5 and SHA-1 with RSA. Some OpenSSL builds cannot verify these signatures, so certificates that use
+ * them are not checked.
+ */
 const OLD_SIGNATURES = ["02", "04", "05"].map((last) => Buffer.from(`06092a864886f70d0101${last}`, "hex"));
 /** The tag of the version field, which version 1 certificates omit (RFC 5280, §4.1). */
 const VERSION_TAG = 0xa0;

@@ -36,12 +36,12 @@ interface Found {
  * Validates a CA bundle or certificate chain, and returns its certificates in order as clean PEM. Comments, keys,
  * indentation, byte-order marks and the style of line endings are ignored.
  *
- * Node.js would not report these errors. It stops at the first unreadable certificate, and it skips a certificate whose
- * marker is not alone on its line.
+ * The check is needed because Node.js does not report a damaged file. Node.js silently stops at the first unreadable
+ * certificate, and skips a certificate whose marker is not alone on its line.
  * @throws {PemError} if a certificate is damaged or there is none.
  */
 export function wholeCertificates(file: Uint8Array): Buffer {
-  // A program that writes out a whole C string leaves a NUL after the last certificate.
+  // Strips a trailing NUL, which a program leaves after the last certificate if it writes out a whole C string.
   const text = Buffer.from(file)
     .toString("utf8")
     .replace(/(?<=-----\s*)\0$/, "");
@@ -117,7 +117,7 @@ function certificateOf({ body, label, line }: Block): Found {
   } catch {
     throw damaged(line, "begins a certificate that cannot be read: a part of it is missing or changed");
   }
-  // A TRUSTED CERTIFICATE has trust settings after the certificate itself.
+  // Only a TRUSTED CERTIFICATE may have extra data, because its trust settings follow the certificate itself.
   const hasMore = Buffer.byteLength(base64, "base64") > certificate.raw.length;
   if (!BASE64.test(base64) || (hasMore && label !== "TRUSTED CERTIFICATE"))
     throw damaged(line, "begins a certificate that has extra data before its END");

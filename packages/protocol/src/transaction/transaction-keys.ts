@@ -83,8 +83,9 @@ function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
   /**
-   * `far` is the delete with the highest end so far. A put cannot conflict with a delete of its own operation, so
-   * `other` is kept too: the delete with the highest end among all operations except that of `far`.
+   * `far` is the delete with the highest end so far. `other` is the delete with the highest end among the operations
+   * other than `far`'s. A put cannot conflict with its own operation, so a put from `far`'s operation is checked
+   * against `other` instead.
    */
   let far: Write | null = null;
   let other: Write | null = null;

@@ -3,13 +3,14 @@ import { writeColumns } from "../reply/write-columns.js";
 import { isByteArray } from "./values.js";
 
 /**
- * Encodes the protocol's subset of MessagePack (docs/internals/protocol.md). A general encoder is two to four times
- * slower, and every put and reply passes through here. Small frames are written one after another into a shared buffer
- * of this size, called a slab. Each frame has room in front for the WebSocket header, so that header and frame go out
- * in one write.
+ * The size of a slab, a shared buffer into which small frames are written one after another. Each frame has room in
+ * front for the WebSocket header, so that header and frame go out in one write.
+ *
+ * This file encodes the protocol's subset of MessagePack (docs/internals/protocol.md) by hand, because a general
+ * encoder is two to four times slower and every put and reply passes through here.
  */
 const SLAB_BYTES = 64 * 1024;
-/** A frame that is expected to exceed this size gets its own buffer. It would often not fit in the rest of a slab. */
+/** A frame expected to exceed this size gets its own buffer, because it would often not fit in the rest of a slab. */
 const SHARED_BYTES_MAX = 8 * 1024;
 /** The longest WebSocket frame header (RFC 6455, §5.2): opcode, length and mask. */
 export const HEAD_BYTES_MAX = 14;
@@ -64,8 +65,8 @@ export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame 
 }
 
 /**
- * Prepends the header of an unfragmented binary WebSocket message. A client must mask its frames, so it uses the mask
- * 0, which leaves the payload unchanged.
+ * Prepends the header of an unfragmented binary WebSocket message. WebSocket requires clients to mask their frames.
+ * With `masked`, the header has the mask 0, which leaves the payload unchanged.
  */
 export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   const { length } = frame;

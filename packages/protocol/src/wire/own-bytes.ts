@@ -1,5 +1,6 @@
 /**
- * Copies `bytes` if it is a view of less than half its buffer, so that it does not keep that buffer alive (J).
+ * Copies `bytes` if it is a view of less than half its buffer, so that retaining the result does not keep the whole
+ * buffer alive (J).
  * @param isBrief whether the copy is short-lived, in which case it may use Node's much cheaper buffer pool.
  */
 export function ownBytes(bytes: Buffer, isBrief: boolean): Buffer {
