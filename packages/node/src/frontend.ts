@@ -195,7 +195,7 @@ export class Frontend {
 
   /** True while a write or a watch needs another tick to make progress. */
   get needsTicks(): boolean {
-    // Version 0.2.0 promised a `lendTo` protocol every tick.
+    // Version 0.2.0 promised that a protocol given through `lendTo` is called on every tick.
     if (this.#frontend.parts.lendTo !== undefined) return true;
     return this.admission.isWaiting || this.watches.behind > 0 || this.forwarding.forwarder.isResting;
   }

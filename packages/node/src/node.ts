@@ -77,7 +77,7 @@ export class Node implements RunningNode {
         if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
       onConnectionLost: (peer) => {
-        // An idle node ticks rarely. The lost peer may be the leader, so tick again to start an election promptly.
+        // An idle node ticks rarely. The lost peer may be the leader, so wake the ticker to start an election promptly.
         if (this.#serving?.group.leads === false) this.#ticker?.wake();
         this.#serving?.group.happened({ kind: "connectionLost", peer });
       },
@@ -234,8 +234,8 @@ export class Node implements RunningNode {
 
   /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
   #formed(): void {
-    // This method can run twice if a peer's hello completes the cluster's formation during `listen`. If the formation
-    // completes during shutdown, the node opens the group at its next start.
+    // Skip a second call, which happens if a peer's hello completes the cluster's formation during `listen`. Also skip
+    // a call during shutdown: the node then opens the group at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
     this.#transport.formed();
     this.#logger.info({ clusterId: this.#formation.record.clusterId }, "the cluster has formed");

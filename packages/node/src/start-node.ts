@@ -69,6 +69,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
 /** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
 function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
-  // Without --init or --join, an empty directory is rejected anyway, so unmarked disks need no warning.
+  // `unmarked` warns that a missing disk could be mistaken for a new, empty directory. With "resume" (neither --init
+  // nor --join), the node rejects an empty directory anyway, so the warning is left out.
   return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];
 }

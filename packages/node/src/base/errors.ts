@@ -100,7 +100,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   STORE_OPEN_FAILED: EXIT.storage,
 };
 
-/** Socket errors. Like file system errors they have a `syscall` field, but they are not storage failures. */
+/** Socket errors. They have a `syscall` field, as file system errors do, but are not storage failures. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",
   "ECONNREFUSED",

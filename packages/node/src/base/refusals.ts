@@ -42,7 +42,8 @@ export function rejected(reason: RejectionReason, leader: LeaderHint | null): Re
   switch (reason) {
     case "overloaded":
       return overloaded("too many bytes are waiting to be committed");
-    // This node is still the leader in these cases, so a leader hint would send the client back here.
+    // In the next three cases this node is still the leader. They return `unavailable`, because the leader hint in
+    // `notLeader` would send the client back here.
     case "transferring":
       return unavailable("leadership is being handed over");
     case "witness":

@@ -5,7 +5,8 @@ const LINE_EVERY_MS = 2_000;
 
 /**
  * Logs progress every two seconds while a node opens a long log or a large store and cannot answer status requests.
- * `raftkv cluster start` recognizes these lines by their `opening` field, and waits as long as their text changes.
+ * `raftkv cluster start` recognizes these lines by their `opening` field, and keeps waiting for the node as long as the
+ * lines show progress.
  */
 export class OpeningLines {
   readonly #logger: Logger;

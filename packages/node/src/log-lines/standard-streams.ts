@@ -40,7 +40,8 @@ export function droppedLines(): number {
 export function neverWaitForStandardError(): void {
   // If both streams have the same reader (`2>&1`, systemd), share one queue so that their lines stay in order.
   const output = outputOf(isSameFile(1, 2) ? 1 : 2);
-  // `_writev` needs no override. A stream calls it only while a write is pending, and no write here ever is.
+  // `_writev` needs no override. A stream uses it only for writes that queue behind an unfinished one, and this
+  // `_write` always finishes at once.
   process.stderr._write = (chunk: string | Uint8Array, _encoding, done): void => {
     output.write(chunk);
     done();

@@ -81,7 +81,7 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** Calls `serve` if the client may make this membership or leadership request. Only the leader can decide that. */
+  /** Calls `serve` if the client may make this membership or leadership request. Only the leader authorizes these. */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;
@@ -94,8 +94,8 @@ export class AuthService {
     };
     if (now === null || need === "anybody") serve();
     else if (!now.group.leads) {
-      // A follower may have outdated permissions, so it redirects the client unless authentication is off. If it called
-      // `serve`, the request could be queued and run unauthorized once this node became the leader.
+      // A follower may have outdated permissions, so it redirects the client unless authentication is off. Calling
+      // `serve` without a check would be unsafe: the request could be queued, and run once this node became the leader.
       if (authority.users()?.enabled === false) serve();
       else requester.refused(requestId, notLeader(now.group.leader));
     } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();

@@ -42,9 +42,9 @@ const WHY_BYTES_MAX = 123;
 const TOO_MANY_PINGS = "it sent too many pings";
 /** Once this many reply bytes are buffered, they are sent without waiting for the end of the event-loop turn. */
 const FLUSH_BYTES = 1024 * 1024;
-/** Buffered frames are joined into one socket write, unless their average size makes copying too expensive. */
+/** Buffered frames are copied into one socket write, unless their average size exceeds this limit. */
 const JOINED_BYTES_MAX = 8 * 1024;
-/** A client with at most this many bytes of unread replies is not penalized when all clients have too many. */
+/** While the total of all clients' unread replies is too high, a client with more than this has its reads refused. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionHost {

@@ -188,8 +188,8 @@ export class NativeDispatcher {
 }
 
 /**
- * Rejects a route to an unknown group, which would make the route's keys inaccessible. The state machine cannot make
- * this check, because replaying an old log that contains such a route must give the same result as before (F1).
+ * Rejects a route to an unknown group, which would make the route's keys inaccessible. The check cannot be in the state
+ * machine, because an old log may already contain such a route, and replaying it must give the same result (F1).
  */
 function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
   const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);

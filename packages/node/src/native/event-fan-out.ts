@@ -20,7 +20,10 @@ export class EventFanOut {
   isShared = false;
   #deliveries: Delivery[] = [];
   readonly #byFirst = new Map<EncodedEvent, Delivery>();
-  /** The index of each watch's latest delivery. To keep its events in order, a watch joins only later ones (F6). */
+  /**
+   * The index of each watch's latest delivery. A watch may join only a delivery with a higher index, so that its events
+   * stay in order (F6).
+   */
   readonly #lastOf = new Map<number, number>();
   #bytes = 0;
 

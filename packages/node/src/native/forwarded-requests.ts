@@ -7,7 +7,7 @@ import type { NativeDispatcher } from "./dispatcher.js";
 import type { Requester } from "./requester.js";
 import type { NativeSink } from "./watches.js";
 
-/** Members forward only these requests. They serve other reads themselves, and forward writes as commands. */
+/** A member forwards only these as requests. It serves other reads itself, and forwards writes as commands. */
 const LEADERS_OPS: ReadonlySet<number> = new Set([
   Op.leaseTimeToLive,
   Op.leaseList,

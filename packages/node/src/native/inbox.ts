@@ -106,7 +106,7 @@ export class Inbox {
     this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    // A frame that holds only writes is not pinned, because its writes are all answered at the same time.
+    // A frame that holds only writes is not pinned: all its writes are answered together, so none outlives the others.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
     this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };

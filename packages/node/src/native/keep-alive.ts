@@ -65,7 +65,7 @@ export class KeepAlive {
     this.#webSocket.pong();
   }
 
-  /** Returns the reason to drop the client, or null. Sends a ping after half of `silenceMs`. */
+  /** Returns the reason to drop the client, or null. Pings a client that has been silent for half of `silenceMs`. */
   silence(
     nowMs: number,
     wasAsleep: boolean,

@@ -17,7 +17,7 @@ export function isBulkWrite(request: ClientRequest): boolean {
  */
 export class KeptRequests {
   readonly #account: KeptAccount;
-  /** The sizes of the kept requests. A client may use the same id for several requests. */
+  /** The sizes of the kept requests, by request id. Each id has a list, because a client may reuse an id. */
   readonly #byId = new Map<number, number[]>();
 
   constructor(account: KeptAccount) {

@@ -60,7 +60,10 @@ function show(
     });
 }
 
-/** Derives the lease from this leader's election timeout. All members honor it, whatever their own timeout (R19). */
+/**
+ * Derives the lease from this leader's election timeout. All members honor the lease, even if their own election
+ * timeouts differ (R19).
+ */
 function leaseOf(
   { electionTimeoutMs, heartbeatMs }: Pace,
   marginPercent: number,

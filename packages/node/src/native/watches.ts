@@ -41,10 +41,12 @@ export class NativeWatches {
   }
 
   /**
-   * Opens or cancels a watch. The request waits in two cases. If the watch would be denied, this member first catches
-   * up with the leader, because its permissions may be outdated and clients treat a denial as final. If the watch
-   * starts at the current revision, a restarted member first replays its log. The connection's later watch requests
-   * wait as well, so that they stay in order.
+   * Opens or cancels a watch. A request to open a watch waits in two cases:
+   * - The watch would be denied. This member first catches up with the leader, because the member's permissions may be
+   * outdated and clients treat a denial as final.
+   * - The watch starts at the current revision (`fromRevision` is 0). A restarted member first replays its log.
+   *
+   * The connection's later watch requests wait as well, so that they stay in order.
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
     const { authority, onFailed, watches } = this.#options;

@@ -149,7 +149,10 @@ export class ClientAddress implements Entrance {
     return true;
   }
 
-  /** A stopping node rejects new gRPC clients. It still admits health probes and proxies, which also offer HTTP/1.1. */
+  /**
+   * A stopping node rejects new gRPC clients, which offer only HTTP/2. It still admits health probes and proxies, which
+   * offer both HTTP versions (`mayWantPages`).
+   */
   admitHttp2(socket: Socket): boolean {
     return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
   }

@@ -75,7 +75,7 @@ export class ConnectionGate {
   /** The number of unanswered requests on each connection, including requests that are being rejected. */
   readonly #pipelined = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
-  /** The latest HTTP/1.1 request on each connection that a protocol handles, such as a JSON gateway call. */
+  /** Each connection's latest HTTP/1.1 request that was passed to a protocol, such as a JSON gateway call. */
   readonly #calls = new WeakMap<Duplex, IncomingMessage>();
   #entrance: Entrance | null = null;
   #requests = 0;
@@ -135,7 +135,8 @@ export class ConnectionGate {
   page(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
     const { lines, onRequest, onTurnedAway, requestsMax } = this.#options;
-    // Liveness probes are exempt, or heavy load could get the node restarted. Answering one is as cheap as a 503.
+    // Liveness probes are exempt from the limit, because failed probes would get a busy node restarted. Answering a
+    // probe costs no more than rejecting it.
     const isHealth = request.url === "/health" || request.url === "/livez";
     if (this.#requests >= requestsMax && !isHealth) {
       const why = "too many HTTP requests";
@@ -179,7 +180,8 @@ export class ConnectionGate {
       // This client also offered HTTP/1.1, but the client limit was reached after HTTP/2 had been chosen. Ask it to
       // retry. Its next connection will use HTTP/1.1, where page requests do not count toward the limit.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
-      // A gRPC client tries another node if the connection closes, but would stay on this node after an error response.
+      // For a gRPC client, just close the connection, so that it tries another node. After an error response it would
+      // keep using this node.
       else socket.destroy();
       return;
     }
@@ -273,7 +275,8 @@ export class ConnectionGate {
 
   #left(socket: Socket): void {
     this.#waiting.delete(socket);
-    // The socket's requests are subtracted here, because Node.js emits "close" only on the first pipelined response.
+    // Subtract all of the socket's requests here. `#answered` would miss some, because when a socket closes, Node.js
+    // emits "close" only on the first of its pipelined responses.
     this.#requests -= this.#active.get(socket)?.requests ?? 0;
     this.#active.delete(socket);
   }

@@ -12,14 +12,14 @@ const KEEPALIVE_MS = 15_000;
  * has an `upgrade` listener.
  */
 class Request extends IncomingMessage {
-  /** `declare` avoids an initializer, because Node.js already sets this field in the base constructor. */
+  /** `declare` omits the field's initializer, which would overwrite the value set during the base constructor. */
   declare private offered: boolean | null;
 
   get upgrade(): boolean {
     // After the socket has been closed, the request is reported as an upgrade. That is the only way to stop Node.js
     // from parsing the pipelined requests that it has already read (C5).
     if (this.socket.destroyed) return true;
-    // The default covers CONNECT, which Node.js also treats as an upgrade although it has no `upgrade` header.
+    // Node.js also treats CONNECT as an upgrade. CONNECT has no `upgrade` header, so the default keeps it an upgrade.
     const { upgrade = "websocket" } = this.headers;
     return this.offered === true && upgrade.toLowerCase() === "websocket";
   }

@@ -8,7 +8,7 @@ const SMALL_BYTES = 32 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 
 export interface ThrottledSocket {
-  /** The last turn in which the socket delivered data, and the bytes in that turn. The throttle maintains both. */
+  /** The last event-loop turn in which the socket delivered data. The throttle maintains this and `turnBytes`. */
   turn: number;
   turnBytes: number;
   /** Pauses or resumes reading from the socket. */

@@ -63,7 +63,9 @@ export async function forceNewCluster(
   }
 }
 
-/** Checks that this user owns the log. Another user would create a segment that the node could not read later. */
+/**
+ * Checks that the current user owns the log. Otherwise the command would create a segment that the node cannot read.
+ */
 export function demandOwner(dataDir: string): void {
   // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
   const log = statOf(join(dataDir, "wal"));

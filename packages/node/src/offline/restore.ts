@@ -114,7 +114,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
       pending.push(await begin({ name, dataDir }, members));
     }
     const restored = await restore(options, pending);
-    // Warnings are dropped here, because the node repeats them when it starts.
+    // The warnings that `markMounts` returns are ignored, because the node logs them when it starts.
     for (const { dataDir } of targets) markMounts(resolve(dataDir));
     return restored;
   } catch (error) {
@@ -150,7 +150,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
 }
 
 async function demandEmpty(dataDir: string): Promise<void> {
-  // The log may be on an empty disk of its own.
+  // A `wal` directory is allowed if it is empty, because it may be the mount point of a separate disk for the log.
   const log = join(dataDir, "wal");
   const isLogEmpty =
     statSync(log, { throwIfNoEntry: false })?.isDirectory() === true && (await namesIn(log)).length === 0;

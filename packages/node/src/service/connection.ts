@@ -33,7 +33,7 @@ import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
 import type { WriteAdmission } from "./writes/admission.js";
 
-/** A client with at most this many bytes of unread replies is not penalized when `isCrowded` is true. */
+/** While `isCrowded` is true, a client with more unread reply bytes than this has its reads refused. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionOptions {
@@ -203,7 +203,7 @@ export class Connection implements ServiceConnection {
   queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal> {
     return new Promise((resolve) => {
       this.query({
-        // The permission depends on the query, so `answerQuery` checks it.
+        // "anybody" skips the usual check. The permission depends on the query, so `answerQuery` checks it instead.
         needs: "anybody",
         linearizable: true,
         isLarge: true,

@@ -141,7 +141,7 @@ export interface Read<Result> {
 
 export interface WatchSpec {
   readonly range: KeyRange;
-  /** The first revision to deliver, or 0 to start now. It may be the compaction floor itself. */
+  /** The first revision to deliver, or 0 to start now. The oldest allowed revision is the compaction floor. */
   readonly fromRevision: number;
   readonly wantPrevious: boolean;
   readonly noPut: boolean;
@@ -170,7 +170,7 @@ export interface WatchSink {
 }
 
 export interface WatchGroup {
-  /** Returns a promise to await before `open` while a restarted node replays its log (C10). Otherwise returns null. */
+  /** Returns a promise while a restarted node replays its log, otherwise null. Await it before `open` (C10). */
   replay(): Promise<RequestRefusal | null> | null;
   /** Returns the current revision, or a refusal. The id must be unused in this group. */
   open(watchId: number, watch: WatchSpec): number | RequestRefusal;

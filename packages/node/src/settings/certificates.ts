@@ -77,9 +77,7 @@ export function remarksOn(
   return remarks;
 }
 
-/**
- * Whether the certificate may be used by a server (serverAuth). A member's must allow that, and a client's need not.
- */
+/** Returns true if the certificate allows server use (serverAuth), as every member's certificate must. */
 export function isForServers(certificate: X509Certificate): boolean {
   return isFor(certificate, SERVER_AUTH);
 }

@@ -178,7 +178,8 @@ export const CLIENT_KNOBS = {
   maxLeaseKeys: {
     default: 100_000,
     min: 1,
-    // Deleting a lease with ten million keys would exceed Node's heap limit on every replica, again at each restart.
+    // The maximum is low because deleting a lease with ten million keys would exceed Node's heap limit. Every replica
+    // would crash, and would crash again when it replayed the deletion after a restart.
     max: 1_000_000,
     unit: "count",
     description: "keys per lease; deleting them takes about 500 bytes of heap each",

@@ -71,7 +71,8 @@ function readText(flag: string, path: string): string {
   }
   if (bytes.length > FILE_BYTES_MAX)
     throw new ConfigurationError(flag, path, `a file of at most ${FILE_BYTES_MAX} bytes`);
-  // YAML allows UTF-16, which Windows PowerShell writes, and a lone CR as a newline. The parser supports neither.
+  // YAML allows UTF-16, which Windows PowerShell writes, and a lone CR as a newline. The parser supports neither, so
+  // both are converted here.
   const isUtf16 = bytes[0] === 0xff && bytes[1] === 0xfe;
   return bytes.toString(isUtf16 ? "utf16le" : "utf8").replaceAll(/\r\n?/g, "\n");
 }

@@ -24,7 +24,10 @@ export interface ConnectionLimits {
   readonly httpRequests: number;
 }
 
-/** Scales the limits down to fit the open-file limit, since a node that cannot open a log file must exit (W1). */
+/**
+ * Scales the limits down to fit the open-file limit. Otherwise clients could use up the file descriptors, and a node
+ * that cannot open a log file must exit (W1).
+ */
 export function withinFiles<T extends ConnectionLimits>(limits: T, filesMax: number | null): T {
   if (filesMax === null) return limits;
   const { connections, httpRequests, waitingConnections } = limits;

@@ -5,10 +5,10 @@ import type { Environment, Given } from "./settings.js";
 import { UNSEEN, visible } from "../base/visible-text.js";
 import { holdsData } from "./holds-data.js";
 
-// A shell removes the quotes from a path and expands its variables, but env files, systemd units and YAML may not.
-// Taken literally, such a path names the wrong directory, where --init would create an empty cluster. Stripping the
-// quotes is not safe either, because an earlier start may have stored data under the literal name. Such paths are
-// therefore rejected.
+// Rejects paths that contain quotes, variables or similar mistakes. A shell removes quotes and expands variables, but
+// env files, systemd units and YAML may not. Taken literally, such a path names the wrong directory, where --init would
+// create an empty cluster. Stripping the quotes is not safe either, because an earlier start may have stored data under
+// the literal name.
 
 export interface Surroundings {
   /** The base for relative paths. It defaults to the process's working directory. */
@@ -80,7 +80,7 @@ function absolute(text: string, { cwd }: Surroundings): string {
   return resolve(cwd ?? "", text);
 }
 
-/** Returns the part of the path that does not exist yet. The names of existing directories are not checked. */
+/** Returns the part of the path that does not exist yet. Only this part is checked for the `ANYWHERE` patterns. */
 function missingPart(path: string): string {
   let there = path;
   while (!existsSync(there) && dirname(there) !== there) there = dirname(there);
@@ -119,7 +119,7 @@ export function directoryPath(given: Given, around: Surroundings): string {
   if (text !== "" && holdsData(literal)) return literal;
   const path = meantPath(given, "a directory", around);
   if (holdsData(path)) return path;
-  // A directory with the untrimmed name exists and may be a mount point, so trimming is not safe.
+  // If a directory with the untrimmed name exists, it may be the intended mount point. Fail instead of trimming.
   if (literal !== path && existsSync(literal)) {
     const end = characterName(text.at(-1) ?? "");
     throw new ConfigurationError(setting, text, `the plain path of a directory: this one ends with ${end}`);

@@ -66,7 +66,10 @@ export function unreadBytesMax(options: NodeOptions): number {
   return Math.max(options.maxUnreadBytes, 2 * clientFrameBytes(options));
 }
 
-/** Returns `--max-kept-bytes`, raised so that one connection's half fits two of the largest requests (C2). */
+/**
+ * Returns `--max-kept-bytes`, raised if necessary to four times the largest request. One connection may use half of
+ * this limit, and must be able to keep two such requests (C2).
+ */
 export function keptBytesMax(options: NodeOptions): number {
   return Math.max(options.maxKeptBytes, 4 * Math.max(clientFrameBytes(options), options.etcdRequestBytes));
 }

@@ -8,11 +8,11 @@ const SHARES: Partial<Record<KnobName, number>> = {
   storeCacheBytes: 1 / 16,
   walMemtableBytes: 1 / 64,
 };
-/** From this memory limit on, the usual defaults fit, so a node keeps the defaults that earlier versions had. */
+/** At or above this memory limit, the caches get their usual default sizes and `SHARES` does not apply. */
 const USUAL_FROM_BYTES = 2048 * MIB;
 const MEMTABLE_SHARE = 1 / 16;
 const BLOCK_CACHE_SHARE = 1 / 64;
-/** From this memory limit on, the two shares above would be at least the store's defaults, so the defaults are used. */
+/** At or above this memory limit, the store's memtable and block cache get their default sizes, not these shares. */
 const ROOMY_BYTES = 1024 * MIB;
 /** Memory counts as tight below this limit, since uncollected garbage would then take up a large part of it. */
 const TIGHT_BYTES = 512 * MIB;
@@ -21,7 +21,8 @@ const TIGHT_SHARE_MAX = 1 / 16;
 
 /**
  * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js is documented to report 0 if there
- * is no limit, but in an unlimited cgroup it reports 2^64 or nearly 2^63. Such a number works like Infinity here.
+ * is no limit. In an unlimited cgroup it reports 2^64 or nearly 2^63 instead, which is large enough to be returned as
+ * is.
  */
 function limitBytes(): number {
   const bytes = process.constrainedMemory();
@@ -44,7 +45,7 @@ export function defaultOf(name: KnobName): number {
   );
 }
 
-/** Returns the sizes of the store's buffers that have no setting, if the memory limit is too small for their defaults. */
+/** Returns reduced sizes for the store's memtable and block cache, or no sizes if there is memory for the defaults. */
 export function storeBufferSizes(): {
   readonly memtableBytesMax?: number;
   readonly blockCacheBytes?: number;

@@ -28,7 +28,7 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly name: string;
   /** An absolute path. */
   readonly dataDir: string;
-  /** The action to take if the data directory is empty (R25). An initialized directory always resumes. */
+  /** The action to take if the data directory is empty (R25). A node whose directory has data always resumes. */
   readonly start: "init" | "join" | "resume";
   readonly listenClient: HostPort;
   readonly listenPeer: HostPort;

@@ -46,7 +46,7 @@ export class HeldRevisions<Owner extends object> {
     }
   }
 
-  /** Releases expired holds, or all holds if the disk needs the space (W12). Running page reads still finish. */
+  /** Releases expired holds, or all holds if the disk has no spare space (W12). Page reads in progress still finish. */
   tick(nowMs: number, hasSpare: boolean): void {
     if (nowMs < this.#checkAtMs) return;
     this.#checkAtMs = nowMs + CHECK_MS;

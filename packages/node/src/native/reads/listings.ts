@@ -58,8 +58,8 @@ async function expiryPage(
   const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
   let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
-  // The cursor contains the first key of the next page, so the user must be allowed to read that key too. The scan
-  // therefore continues until it has found one readable key more than fits in a page (A3).
+  // The cursor reveals the first key of the next page, so that key must also be one that the user may read (A3). The
+  // scan therefore continues until it has found `PAGE_MAX + 1` readable keys.
   while (from !== undefined && keys.length <= PAGE_MAX) {
     if (!context.isWanted()) return TOO_LATE;
     // Each iteration reads a newer state, so it looks up the permissions again (A2).

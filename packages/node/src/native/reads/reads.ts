@@ -88,7 +88,7 @@ export class Reads {
   ): Answer | Promise<Answer> {
     const { group, machine } = data;
     const { requestId } = request;
-    // Only the leader runs the clock by which leases and keys expire, so only it knows their remaining time (F5).
+    // Only the leader runs the expiry clock, so only the leader knows the time left on a lease or a key (F5).
     const needsLeader =
       request.op === Op.leaseList || request.op === Op.leaseTimeToLive || request.op === Op.expiryList;
     if (needsLeader && !group.leads) return notLeader(group.leader);

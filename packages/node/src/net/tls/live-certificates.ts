@@ -73,8 +73,8 @@ export class LiveCertificates {
   /** Creates the address's server. Call this only once, because renewals update only the latest server. */
   createServer(options: ServerOptions): Server {
     const { contextOptions } = this.#certificates;
-    // Node.js would silently drop a connection with an untrusted certificate. ConnectionGate rejects it instead, with
-    // an explanation.
+    // With `rejectUnauthorized`, Node.js would silently drop a connection with an untrusted certificate. The option is
+    // off so that ConnectionGate can reject the connection with an explanation.
     const verification = { requestCert: this.areWanted, rejectUnauthorized: false };
     this.#server = createServer({ ...options, ...contextOptions, ...verification });
     return this.#server;
@@ -84,7 +84,7 @@ export class LiveCertificates {
     if (nowMs - this.#checkedAtMs < this.#checkMs) return;
     this.#checkedAtMs = nowMs;
     const fingerprint = fingerprintOf(this.#files);
-    // A renewal writes several files, so they are reloaded only after they were unchanged for one interval.
+    // A renewal writes several files one by one, so reload only once all files have been unchanged for one interval.
     const isSettled = fingerprint === this.#seen;
     this.#seen = fingerprint;
     if (isSettled && fingerprint !== this.#read) this.#renew(fingerprint);
@@ -117,7 +117,7 @@ export class LiveCertificates {
   }
 }
 
-/** Warns about an unprotected address. A misspelled environment variable could otherwise disable TLS unnoticed. */
+/** Warns about an unprotected address, so that a misspelled environment variable cannot disable TLS unnoticed. */
 function warnIfUnprotected(
   who: CertificateFiles["who"],
   files: CertificateFiles | null,

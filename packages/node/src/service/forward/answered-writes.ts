@@ -36,7 +36,10 @@ export class AnsweredWrites {
     if (revision > this.#revision) this.#revision = revision;
   }
 
-  /** Calls `onApplied` once all acknowledged writes are applied here or no leader is known, or `onLate` on timeout. */
+  /**
+   * Calls `onApplied` once this node has applied all the writes that it has acknowledged, or knows no leader. Calls
+   * `onLate` instead if the deadline passes first.
+   */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
     if (this.#mayShow(this.#index)) {
       onApplied();
@@ -75,11 +78,11 @@ export class AnsweredWrites {
   #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
-    // An `index` of 0 means that this process has acknowledged no write, but an earlier process may have. The indexes
-    // of those writes are unknown, and a restart resets the store to its checkpoint (S3). The first read index obtained
-    // since the restart covers all of those writes, so the node waits for that index.
+    // An `index` of 0 means that this process has acknowledged no write. The node may have acknowledged writes before
+    // it restarted, and the store may lack them, because a restart resets the store to its checkpoint (S3). Their
+    // indexes are unknown, so wait for the first read index obtained since the restart, which covers them all.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
-    // A member without a leader still serves its local state.
+    // Without a leader this member cannot catch up, so it serves its local state instead of waiting.
     return needed <= group.appliedIndex || group.leader === null;
   }
 }

@@ -60,7 +60,7 @@ interface WriteAccount {
   readonly beganMs: number;
 }
 
-/** A write to forward to the leader. It counts against the write budget of this node, not the leader's (C2). */
+/** A write to forward to the leader. It counts against this node's write budget, not the leader's (C2). */
 export class WriteCall extends LeaderCall implements Permitted {
   command: Command;
   /** The encoded size of the forwarded command, including its user but not its session. */
@@ -113,7 +113,7 @@ export class RequestCall extends LeaderCall {
     this.#onReply = from.onReply;
   }
 
-  /** True for membership requests. They cannot be deduplicated, so they are resent only after an explicit refusal. */
+  /** True for membership requests. They cannot be deduplicated, so one is resent only if the last copy was refused. */
   get changesMembers(): boolean {
     return this.request[1] === Op.memberChange || this.request[1] === Op.leaderTransfer;
   }

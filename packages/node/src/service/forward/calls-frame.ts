@@ -32,7 +32,8 @@ export function callsFrame(
     encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
     writer.at += call.commandBytes;
   }
-  // In Node.js 20, spreading `head` creates a hidden class on every call, which costs 5% of a follower's CPU time.
+  // The fields are listed because in Node.js 20, `...head` would create a hidden class on every call. That cost 5% of a
+  // follower's CPU time.
   const { answeredBelow, hasLightClients, session } = head;
   const written = writes.subarray(0, writer.at);
   return encodeForwardCalls({ hasLightClients, session, answeredBelow, writes: written, requests, users });

@@ -43,8 +43,8 @@ export interface ForwarderOptions extends ForwardHandlerOptions {
 /**
  * Sends calls to the current leader, which may be this node. A call is resent when the connection drops or the leader
  * changes, until the call is answered or expires. Every copy of a write has the same sequence number in this node's
- * session, so the write takes effect once (F3). A write without a result fails with OUTCOME_UNKNOWN, unless every copy
- * was refused (C1).
+ * session, so the write takes effect once (F3). If a write gets no result and any copy of it may have taken effect, the
+ * write fails with OUTCOME_UNKNOWN (C1).
  */
 export class Forwarder {
   readonly answered: AnsweredWrites;
@@ -81,8 +81,8 @@ export class Forwarder {
   }
 
   /**
-   * `isLight` is true if the call's client has few requests in progress. The leader is told about such clients, so that
-   * it throttles the busy clients in their favor (C5).
+   * `isLight` is true if the call's client has few requests in progress. The leader is notified that such a client is
+   * active, and then throttles busy clients so that the light client does not wait behind them (C5).
    */
   add(call: Call, isLight: boolean): void {
     if (this.#stopped) {
@@ -143,8 +143,8 @@ export class Forwarder {
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // The session remembers most results, so a resent copy gets the result of the first copy. UNAUTHENTICATED is not
-    // remembered, so an earlier copy of this write may still have succeeded.
+    // A resent copy normally gets the first copy's result, which the session stores. UNAUTHENTICATED is an exception:
+    // it applies only to this copy. An earlier copy may have succeeded, so the outcome is unknown.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
       this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
@@ -281,8 +281,8 @@ export class Forwarder {
     this.#isOpeningSession = true;
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
-      // If no session can be opened, the writes that need one fail. UNAVAILABLE is an exception: it may just mean that
-      // `sessionOpen` timed out, and writes with later deadlines can still succeed.
+      // If no session can be opened, the writes that need one fail. After UNAVAILABLE they keep waiting instead,
+      // because `sessionOpen` may just have timed out, and writes with later deadlines can still succeed.
       if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
@@ -358,8 +358,8 @@ function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
 }
 
 /**
- * Returns true if the result can be acknowledged before this node has applied it. Other results change leases, the
- * compaction floor or alarms, which clients look up without going through the read path.
+ * Returns true if the write can be acknowledged before this node has applied it, because later reads wait for it. The
+ * other kinds change state such as leases, the compaction floor or alarms, which clients look up without that wait.
  */
 function isToldAtOnce({ kind }: CommandResult): boolean {
   return (

@@ -76,8 +76,11 @@ export interface ReadPathOptions {
 }
 
 /**
- * Serves the reads of all protocols in four steps. The leader confirms the read index (R18). A large read waits in a
- * queue (C5). The read is authorized and run. The result is sent if the leader's lease is still valid (R19).
+ * Serves the reads of all protocols in four steps:
+ * 1. The leader confirms the read index (R18).
+ * 2. A large read waits in a queue (C5).
+ * 3. The read is authorized and run.
+ * 4. The result is sent if the leader's lease is still valid (R19).
  */
 export class ReadPath {
   readonly #options: ReadPathOptions;
@@ -183,7 +186,7 @@ export class ReadPath {
   /**
    * Returns true if the read's result may be sent. The leader lease is checked after the read, because the process may
    * have been paused since the read was permitted (R19). If the lease has expired, the read is repeated after a
-   * majority has confirmed the leader. That confirmation does not expire.
+   * majority has confirmed the leader. A permit from a majority does not expire, so the read is repeated only once.
    */
   #confirm(attempt: Attempt): boolean {
     if (attempt.permit.isValid()) return true;

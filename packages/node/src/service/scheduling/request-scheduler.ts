@@ -4,7 +4,9 @@ import type { Throttled } from "./request-throttle.js";
 /** Every connection may have this many requests and bytes in progress. A connection with more counts as busy. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/** While clients that are not busy are active, all busy connections share only these fractions of the limits. */
+/**
+ * While any client that is not busy is active, the busy connections together get only these fractions of the limits.
+ */
 const REQUESTS_BESIDE_OTHERS = 1 / 2;
 const BYTES_BESIDE_OTHERS = 1 / 8;
 
@@ -62,7 +64,7 @@ export class RequestWindow {
     this.#busyChanged = busyChanged;
   }
 
-  /** True if another request may start. Having nothing in progress always counts as being within the share. */
+  /** True if another request may start: the connection is within its share, and the throttle does not hold it back. */
   get hasRoom(): boolean {
     return this.#isWithinShare && (!this.#isThrottled || this.#scheduler.throttle.isOpen);
   }

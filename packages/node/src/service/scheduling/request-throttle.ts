@@ -1,7 +1,7 @@
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import { pauseFor } from "../../pace/pause.js";
 
-/** The limits of one slice, in requests and in frame bytes. A slice always has at least one request. */
+/** The limits of one slice (a batch of throttled requests), in requests and frame bytes. One request always fits. */
 const SLICE_REQUESTS = 64;
 const SLICE_BYTES = 64 * 1024;
 /** A slice ends after this time even if some of its requests are not answered. */
@@ -77,8 +77,8 @@ export class RequestThrottle {
 
   ended(requests: number): void {
     this.#inProgress -= requests;
-    // The slice ends when only as many requests remain as earlier slices left over. A finished request may really
-    // belong to an earlier slice, in which case the current slice ends slightly early.
+    // `#inProgress` includes the `#leftOver` requests of earlier slices, so this slice ends when only that many remain.
+    // Requests are only counted, not identified. If a left-over request finishes first, this slice ends slightly early.
     if (this.#inProgress <= this.#leftOver && this.#beganAtMs !== null) this.#endSlice();
     this.#leftOver = Math.min(this.#leftOver, this.#inProgress);
   }

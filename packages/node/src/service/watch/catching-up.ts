@@ -8,7 +8,9 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 const EVENTS_PER_TURN = 1_024;
-/** `#wantedBy` checks whether to yield after this many changes. One transaction can contain 100,000 (C5). */
+/**
+ * `#wantedBy` checks whether to yield after this many changes, because one transaction can have 100,000 changes (C5).
+ */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
 /**
@@ -31,8 +33,8 @@ export interface CatchingUpOptions {
 
 /**
  * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
- * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers in other
- * chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
+ * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers whose
+ * positions are in different chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
  */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;
@@ -103,9 +105,9 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // Watchers at or below the compaction floor are cancelled, except that a watcher with `takesFloor` may start at
-      // the floor itself. If the failed read was already such a read at the floor, those watchers are cancelled too.
-      // This happens when an older version of raftkv has compacted away the deletions of the floor revision.
+      // Cancel the watchers at or below the compaction floor. A watcher with `takesFloor` may start at the floor
+      // itself, so it normally stays. It is cancelled too if the read at the floor has just failed (`isFloorGone`),
+      // which happens when an older version of raftkv has compacted away the deletions of the floor revision.
       const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
         if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;

@@ -49,7 +49,10 @@ export class ChangeEvents {
     this.#keptBytes = 0;
   }
 
-  /** Returns the key's previous value. It reads at `revision - 1`, because `previousRevision` may be compacted. */
+  /**
+   * Returns the key's previous value. The read is at `revision - 1`, which gives the same value as a read at
+   * `previousRevision` but is less likely to be below the compaction floor.
+   */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;
     try {

@@ -29,7 +29,7 @@ export interface WatchesOptions {
   readonly store: () => WatchedStore | null;
   readonly users: () => UsersView | null;
   readonly onDenied: (login: Login | undefined, denial: RequestRefusal) => void;
-  /** Returns a refusal if this node cannot serve watches. Returns null if the store is only briefly unavailable. */
+  /** Returns a refusal if this node cannot serve watches. A briefly unavailable store causes no refusal. */
   readonly whyNot: () => RequestRefusal | null;
   readonly onFailed: (error: unknown) => void;
 }
@@ -119,8 +119,9 @@ export class Watches {
 
   /**
    * Advances `publishedRevision` to the store's revision. Called after the store opens, after each batch and after a
-   * snapshot is installed. Usually `onChanges` has already reported the changes. It does not report a snapshot, or a
-   * batch that was in progress when the first watch was opened, so live watchers replay those from the store.
+   * snapshot is installed. Usually the store's `onChanges` callback has already delivered the changes. The callback
+   * misses snapshots, and a batch that was in progress when the first watch was opened. In those two cases, the live
+   * watchers replay the missed changes from the store.
    */
   applied(): void {
     const store = this.#options.store();
@@ -205,7 +206,7 @@ export class Watches {
     return watcher;
   }
 
-  /** Subscribes to the store's changes only while there are watches, which saves the store from collecting them. */
+  /** Subscribes to the store's changes only while there are watches. Without a subscriber, the store collects none. */
   #attach(): void {
     const store = this.#options.store();
     if (store !== null) store.onChanges = this.#size > 0 ? this.#changed : null;

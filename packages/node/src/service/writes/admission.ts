@@ -101,7 +101,9 @@ export class WriteAdmission {
     this.#refuseWaiting((write) => write.needsLeader && !this.#hasRoomFor(write), refusal);
   }
 
-  /** Drops the waiting writes of a closed connection. Writes in the log keep their permits until they are decided. */
+  /**
+   * Drops a closed connection's waiting writes. Its writes in the log keep their permits until the outcome is known.
+   */
   disconnected(origin: WriteOrigin): void {
     this.#refuseWaiting((write) => write.needsLeader && write.origin === origin, STOPPING);
   }
@@ -120,7 +122,8 @@ export class WriteAdmission {
     else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.freeBytes, space.neededBytes));
     else {
       space.spend(proposal.bytes);
-      // A forwarded write already has a permit on its own node. Taking another here could deadlock two members (C2).
+      // A forwarded write already holds a permit on the node that forwarded it, so it takes none here. Otherwise two
+      // members could deadlock, each waiting for the other's permits (C2).
       if (proposal instanceof ClientProposal) this.#takePermit(proposal);
       else this.#propose(proposal);
     }

@@ -6,7 +6,7 @@ import { overloaded, unavailable } from "../../base/refusals.js";
 import { readableData } from "../../group/serving.js";
 import type { ServingGroup } from "../../group/serving.js";
 
-/** How long a write waits for all members to report their log formats. This suffices even on a busy machine. */
+/** How long a write waits for all members to report their log formats. Even busy members report within this time. */
 const WAIT_MS_MAX = 4_000;
 /** The limit on the queued writes' total size. They do not count against the node's write budget yet (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
@@ -71,8 +71,10 @@ export class FormatGate {
   }
 
   /**
-   * Refuses the writes that have waited long enough. If all members support the format, a write waits until its
-   * deadline. If their support is still unknown, it waits briefly. If a member is too old, it is refused at once.
+   * Refuses the writes that should wait no longer. `formatOfAll` is the newest format that all members support.
+   * - If it is still unknown (null), a write waits until `untilMs`.
+   * - If it is too old, all writes are refused at once.
+   * - Otherwise the log's format is about to be raised, and a write waits until its deadline.
    */
   #refuseHopeless(formatOfAll: number | null, nowMs: number): void {
     if (formatOfAll === null) this.#refuse(({ untilMs }) => untilMs <= nowMs, NOT_UPGRADED);

@@ -17,7 +17,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "txn":
       return [...command.then, ...command.else].some(puts);
     case "streamChange":
-      // Changing an existing stream's settings needs no space, and lowering its limits frees some.
+      // `create` on an existing stream only changes its settings. That needs no space, and lower limits free some.
       if (command.change.kind === "create") return !hasStream(command.name);
       return command.change.kind === "fence";
     case "streamUpkeep":
