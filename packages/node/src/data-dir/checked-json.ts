@@ -21,8 +21,8 @@ export function parseCheckedJson(text: string): { readonly fields: object; reado
   if (typeof parsed !== "object" || parsed === null) throw new Error("it is not a JSON object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
-  // A file without a checksum is accepted, because older versions wrote none. Damage to the field name `checksum` would
-  // make a file look like that, so the values are searched for a checksum too.
+  // Older versions wrote no checksum, so a file without one is accepted. A file whose field name `checksum` is damaged
+  // must not pass as such a file, so any value that looks like a checksum counts as one.
   const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
   if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");

@@ -228,7 +228,10 @@ function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
   };
 }
 
-/** Whether `--initial-cluster` replaces the stored members. A restore or a switch of --init/--join prevents that. */
+/**
+ * Whether `--initial-cluster` replaces the stored members, which it can only do before the cluster has formed. The list
+ * is ignored if the directory was restored from a snapshot, or if the node has switched between --init and --join.
+ */
 function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
   const isOfThisKind = options.start === "resume" || options.start === start;
   return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;

@@ -27,7 +27,10 @@ function pathsUpFrom(directory: string): readonly string[] {
   return paths;
 }
 
-/** Returns the log directory and those of its ancestors that are not above the data. The log may have its own disk. */
+/**
+ * Returns `<dataDir>/wal` and its ancestors, except those that `dataDir` shares. These paths are checked separately
+ * because the log may be on its own disk.
+ */
 function logOnlyPaths(dataDir: string): readonly string[] {
   const shared = pathsUpFrom(dataDir);
   return pathsUpFrom(join(dataDir, "wal")).filter((path) => !shared.includes(path));
@@ -71,8 +74,8 @@ export function remarksOnMounts(dataDir: string, tables: MountTables = readMount
 }
 
 /**
- * If the node belongs to a cluster that `npm start` created, returns the working directory and its ancestors. They need
- * no markers, because the command can only be run there while their disks are mounted.
+ * For a cluster that `npm start` created, returns the directory in which that command ran, and its ancestors. These
+ * paths need no markers, because the command can only be run there while their disks are mounted.
  */
 function pathsAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);

@@ -41,7 +41,7 @@ export function demandWritable(dataDir: string, setting = "--data-dir"): string 
   demand(making, makeOne, false);
   for (const name of ["wal", "groups"])
     demand(`writing to ${name}`, () => accessSync(join(dataDir, name), READ_AND_WRITE), true);
-  // A node that was once run as root may have left files that its usual user cannot read.
+  // Try to open the files, because a node that was once run as root may have left some that this user cannot read.
   for (const name of ["node.json", ...logFiles(dataDir)])
     demand(`opening ${name}`, () => closeSync(openSync(join(dataDir, name), "r")), true);
   return at;
@@ -58,7 +58,7 @@ function denialOf(act: () => void): string | null {
   }
 }
 
-/** Lists only the log's own files. On a separate disk the directory also contains a `lost+found` owned by root. */
+/** Lists only the log's own files, because on a separate disk `wal` also contains a `lost+found` owned by root. */
 function logFiles(dataDir: string): readonly string[] {
   const directory = join(dataDir, "wal");
   const names = existsSync(directory) ? readdirSync(directory) : [];

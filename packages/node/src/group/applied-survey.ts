@@ -66,7 +66,8 @@ export class AppliedSurvey {
   }
 
   /**
-   * Requests `firstReadIndex` early. If requested during a slow entry, it would block surveys until that is applied.
+   * Requests `firstReadIndex` as soon as there is a leader. If it were requested only when a slow entry is being
+   * applied, the index would include that entry, and no survey could succeed until the entry had been applied.
    */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;
@@ -116,9 +117,9 @@ export class AppliedSurvey {
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = now;
     if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
-    // A new member, which this survey did not ask, must not have received any later entry. If the last applied entry is
-    // from the current term, later entries come from the current leader. The leader's response includes the index of
-    // its latest configuration, so it would reveal a new member.
+    // A survey is valid only if no unknown new member can be ahead of this store. If the last applied entry is from the
+    // current term, a new member can have later entries only from the current leader. The leader's response is at least
+    // the index of its latest configuration, so the loop below fails if the leader has added such a member.
     if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
       return null;
     let round = Infinity;

@@ -18,7 +18,8 @@ const APPLY_WAIT_MS = 5;
 /** The most bytes of appends to process in one event-loop turn. This amount takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
 /**
- * Appends beyond this limit are dropped, and the leader resends them (C7). It exceeds any leader's in-flight window.
+ * The most bytes of appends to hold. Further appends are dropped, and the leader resends them (C7). The limit is larger
+ * than any leader's in-flight window.
  */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -134,8 +135,8 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // The append is malformed. The leader will resend it, and if the copy is processed without being held, the same
-      // error closes the connection (C6).
+      // The append is malformed, so drop the held appends. The leader will resend it. If the resent append is not held,
+      // the same error reaches the transport, which closes the connection (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }

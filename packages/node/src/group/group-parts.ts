@@ -112,7 +112,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     onFailed: host.onFailed,
   });
 
-  // One throttle covers both ways of catching up, by entries and by a snapshot.
+  // Catching up by entries and catching up by a snapshot share one throttle.
   const cpuThrottle = new CpuThrottle();
   const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, cpuThrottle, step });
   const applier: Applies =
@@ -140,7 +140,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     loop.onInstalled(index);
   };
   const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
-  // A damaged store applies nothing, but the log must keep accepting entries (R26).
+  // A damaged store applies nothing. Report no backlog then, so that `CatchUp` keeps accepting entries (R26).
   const unapplied = (): number =>
     healing?.isUnderWay === true ? 0 : raft.status().commitIndex - applier.appliedIndex;
   const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);
@@ -250,7 +250,7 @@ function assembleData(
     idleMs: options.snapshotIdleMs,
     savesMax: options.maxSnapshotSaves,
     hasRoom: (bytes) => {
-      // A fast transfer could fill the disk between two checks of the free space.
+      // Report each chunk, because a fast transfer could fill the disk between two periodic checks of the free space.
       space.spend(bytes);
       return space.takesEntries;
     },
@@ -322,7 +322,7 @@ function assembleCheckpointer(
     policy: options,
     logger,
     onTook: (tookMs) => timings.checkpoint.observe(tookMs),
-    // A witness has no store to checkpoint. It keeps its log only for data members that are behind (R24).
+    // A witness has no store, so its applied index serves as its checkpoint (R24).
     checkpoint:
       data === null ? async () => applier.appliedIndex : () => data.replica.checkpoint(() => durable(log)),
     afterwards: (checkpoint) => compaction.after(checkpoint),

@@ -213,8 +213,8 @@ export class Group {
       catchUp.connectionLost(event.peer);
       this.healing?.connectionLost(event.peer);
     }
-    // These events usually leave the core with nothing to do. Scheduling a turn after each of them would cost a
-    // follower three turns per batch of entries.
+    // These events usually leave the core idle, and then no turn is scheduled. Scheduling one after every such event
+    // would cost a follower three turns per batch of entries.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }

@@ -15,7 +15,7 @@ export function incoming(
   group: { readonly bodies: EntryBodies; readonly space: SpaceForEntries; readonly hasData: boolean },
 ): Message | null {
   const { bodies, hasData, space } = group;
-  // A snapshot for a witness has no data, and would wipe a data member's store. Drop one of the wrong kind (R24).
+  // Drop a snapshot of the wrong kind. A witness's snapshot has no data, and would wipe a data member's store (R24).
   if (received.kind === "installSnapshot") return received.withData === hasData ? received : null;
   if (received.kind !== "appendRequest") return received;
   if (!space.takesEntries && needsRoom(received.entries)) return null;

@@ -40,7 +40,7 @@ class OwnProposal implements LogProposal {
     this.#onDone();
   }
 
-  /** The command is proposed again if it is still needed. */
+  /** Nothing is retried here, because `LeaderDuties.next` proposes the command again if it is still needed. */
   refused(): void {
     this.#onDone();
   }
@@ -77,7 +77,8 @@ export class LeaderDuties {
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
   /**
-   * The replicated settings that last matched this node's. Comparing each time would take 1/6 of an idle leader's CPU.
+   * The replicated settings object that was last found to match this node's settings. The comparison is skipped until
+   * that object changes, because comparing on every call would take 1/6 of an idle leader's CPU.
    */
   #settled: Settings | null = null;
   /** The leader's own proposal in flight. It is cleared when leadership is lost, because no result may ever arrive. */
@@ -217,7 +218,8 @@ export class LeaderDuties {
 }
 
 /**
- * Returns the settings to replicate. `streamsMax` is included only if it has changed and the log format has it (F10).
+ * Returns the settings to replicate. `streamsMax` is included only if it has changed and the current log format
+ * supports streams (F10).
  */
 function settingsOf({ streamsMax, ...older }: Partial<Settings>, inForce: Settings): Partial<Settings> {
   if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return older;

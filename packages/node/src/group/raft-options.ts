@@ -64,6 +64,6 @@ export function idleTicksOf(status: RaftStatus, { heartbeatMs, napTicks, tickMs 
   if (role === "leader") return transfer === null ? napTicks : 1;
   // When heartbeats are overdue, wake for every tick. Longer sleeps could make followers time out together.
   if (leader === null || electionElapsedTicks * tickMs > 2 * heartbeatMs) return 1;
-  // Heartbeats wake a follower, so its own timer matters only when they stop.
+  // A follower with regular heartbeats can sleep longer, because each heartbeat wakes it anyway.
   return Math.min(3 * napTicks, electionTimeoutTicks - electionElapsedTicks);
 }

@@ -13,7 +13,7 @@ export class Readers {
   }
 
   arePresent({ store }: Pick<Replica, "store">): boolean {
-    // Only watches listen to the store's changes.
+    // `onChanges` is set only while a client is watching.
     if (store !== null && store.onChanges !== null) return true;
     return performance.now() - this.#readAtMs < READERS_MS;
   }

@@ -101,7 +101,7 @@ export class Healing {
 
   tick(nowMs: number): void {
     const { onFailed, replica, snapshots } = this.#options;
-    // A newly opened store may have found damage before the listener was attached.
+    // Check `replica.damage` too, because a newly opened store may find damage before its listener is attached.
     const damage = this.#damage ?? replica.damage;
     if (damage === null || this.#isInstalling) return;
     if (!this.takes(damage) || this.#others().length === 0) {
@@ -185,7 +185,7 @@ export class Healing {
 
   #ask(nowMs: number): void {
     const { snapshots } = this.#options;
-    // Chunks that wait for this node's own disk are not the sender's fault, so do not switch to another member.
+    // While received chunks are waiting for this node's own disk, the sender is not at fault, so keep that sender.
     if (snapshots.isTakingIn) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);

@@ -23,7 +23,8 @@ function membersOf(options: GivenNodeOptions): readonly Pick<MemberRecord, "name
   try {
     return openRecordOf(options.dataDir).members;
   } catch {
-    // node.json itself may be damaged, so fall back on the options. They may not list all members of a joining node.
+    // node.json itself may be damaged, so fall back on `--initial-cluster`. If that list omits this node, as it may on
+    // a joining node, the list is incomplete and is not used.
     const given = (options.initialCluster ?? []).map((member) => ({
       ...member,
       peer: formatHostPort(member),

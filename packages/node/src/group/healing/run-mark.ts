@@ -8,7 +8,10 @@ import { OpeningLines } from "../../log-lines/opening-lines.js";
 
 /** The time limit for verifying LevelDB's tables at startup after a crash. */
 const VERIFY_MS = 1_000;
-/** If `VERIFY_MS` cut the verification short and the node crashes within this time, the next start has no limit. */
+/**
+ * If `VERIFY_MS` cut the verification short and the node crashes again within this time, the next start verifies all
+ * tables, however long that takes.
+ */
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =
@@ -75,7 +78,7 @@ export class RunMark {
     try {
       writeFileSync(this.#path, text);
     } catch (error) {
-      // A node with a full disk still serves reads (W12).
+      // Ignore a full disk, because the node must still start and serve reads (W12).
       if (!isDiskFull(error)) throw error;
     }
   }

@@ -1,9 +1,12 @@
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
-/** A learner keeps up once `LastCheck.kept` reaches this number. */
+/** A learner counts as keeping up once `LastCheck.kept` reaches this number. */
 const CHECKS = 5;
-/** A learner also keeps up once `LastCheck.near` reaches this number. Over a slow link it always lags slightly. */
+/**
+ * A learner also counts as keeping up once `LastCheck.near` reaches this number. This second rule is for a learner on a
+ * slow link, which always lags slightly and so never satisfies the first.
+ */
 const CHECKS_NEAR = 50;
 
 interface LastCheck {

@@ -293,7 +293,8 @@ export class Members {
       const committedTerm = raft.termAt(request.entry.index);
       this.#active = null;
       if (committedTerm === request.entry.term) this.#done(request);
-      // A different term proves that the change failed. If the entry was compacted, the outcome is unknown (C1).
+      // Another term at that index proves that the change failed. A null term means that the entry was compacted, so
+      // the outcome is unknown (C1).
       else request.requester?.refused(committedTerm === null ? OUTCOME_UNKNOWN : notLeader(leader()));
     } else if (!raft.isLeader) {
       this.#active = null;
@@ -364,7 +365,7 @@ export class Members {
     const request = this.#active;
     if (request === null || !isLate(request)) return;
     this.#active = null;
-    // Even if `entry` is null, the change may have been appended, because `entry` is set one turn later.
+    // The outcome of a change is unknown even if `entry` is null, because `entry` is set one turn after the append.
     request.requester?.refused(
       request.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );

@@ -6,7 +6,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { roleOf } from "./view.js";
 import type { MembersView } from "./view.js";
 
-/** The most ids of removed servers that are remembered. A server whose id was dropped is rejected as unknown. */
+/** The most ids of removed servers to remember. A removed server whose id was forgotten is rejected as unknown. */
 const REMOVED_MAX = 256;
 
 /** Binds an added member's name to the id of the server that answered at its address (R25). */
@@ -73,7 +73,7 @@ function add({ learnerOnly, name, peer, witness }: Add, entry: MemberEntry | nul
 function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: MembersView): Plan {
   // A removed server cannot return, even under a name that is free again (R25).
   if (entry === null || entry.id !== null || view.directory.removed.includes(id)) return DONE;
-  // The server answered at an address that the member no longer has.
+  // Ignore an answer from an address that the member no longer has.
   if (entry.peer !== peer) return DONE;
   if (!view.understands(id))
     return refused(
@@ -140,7 +140,10 @@ export function removalOf(id: ServerId, { directory }: MembersView): MembershipC
   return { members: [{ kind: "remove", id }], joint: "auto", directory: { members, removed } };
 }
 
-/** Returns why these voters are unsafe, or null: half are witnesses (R24), or, without `force`, too few are alive. */
+/**
+ * Returns why this set of voters is unsafe, or null. The set is unsafe if at least half of it are witnesses (R24).
+ * Unless `force` is set, it is also unsafe if less than a majority is alive.
+ */
 function riskOf(
   voters: readonly ServerId[],
   witnessIds: readonly ServerId[],

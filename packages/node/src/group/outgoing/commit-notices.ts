@@ -18,7 +18,7 @@ export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
   readonly #held = new Map<ServerId, CommitNotice>();
   #isTimerSet = false;
-  /** When the last append with entries was sent, and how long after the previous such append. */
+  /** The time at which the last append with entries was sent. `#intervalMs` is the gap between the last two. */
   #sentAtMs = 0;
   #intervalMs = Infinity;
 

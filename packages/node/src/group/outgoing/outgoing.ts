@@ -77,8 +77,8 @@ export class Outgoing {
   }
 
   /**
-   * Whether this is an empty append that would overtake appends waiting for a disk read. Such an append is dropped
-   * before `CommitNotices` sees it, since it would otherwise replace a held notice that is still needed.
+   * Whether this is an empty append that would overtake appends waiting for a disk read. Such an append is never sent,
+   * so it must be dropped before `CommitNotices` sees it and discards a held commit notice in its favour.
    */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
@@ -121,8 +121,8 @@ export class Outgoing {
 
   #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
     if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
-    // Appends that are being held for this peer go first, because a control message may depend on their entries.
-    // Heartbeats do not, and have `mayWait` set.
+    // A control message may depend on the entries that are held for this peer, so send those first. Heartbeats do not
+    // depend on them, so a batch of only heartbeats has `mayWait` set and releases nothing.
     if (lane === "control" && !mayWait) this.#release(peer);
     this.#emit(peer, lane, wire);
   }

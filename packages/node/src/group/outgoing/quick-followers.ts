@@ -76,7 +76,7 @@ export class QuickFollowers {
     const same = new Set<ServerId>();
     for (const { entries, to } of appends)
       if (entries.from === first.entries.from && entries.to === first.entries.to) same.add(to);
-    // If a quick follower is being sent different entries, it is still catching up.
+    // Delay nothing if a quick follower is being sent different entries, because that follower is still catching up.
     if (!this.#quick.every((quick) => same.delete(quick))) return NOBODY;
     for (const [reader, atMs] of this.#readAtMs) if (nowMs - atMs < READERS_MS) same.delete(reader);
     return same;

@@ -35,8 +35,8 @@ export interface ApplierOptions {
 export interface Applies {
   readonly appliedIndex: LogIndex;
   /**
-   * The log's entries are committed up to this index. The core's commit index can be one turn ahead, and so can refer
-   * to positions where the log still holds old entries that the core has replaced.
+   * The commit index up to which entries may be read from the log. The core's commit index is not safe for that: it can
+   * be one turn ahead, while the log still holds old entries that the core has replaced.
    */
   readonly commitIndex: LogIndex;
   /** Adds newly committed entries. The range must follow the previous one, or the index given to `resume`. */
@@ -135,8 +135,8 @@ export class Applier implements Applies {
         const committed = this.#commitIndex;
         await this.#applyNext();
         if (this.#appliedIndex >= this.#commitIndex || this.#held) return;
-        // If the batch was too small for the entries that were already committed, let other work run before the next
-        // batch. Entries that were committed during the batch are applied without yielding.
+        // If the batch left some of the entries up to `committed` unapplied, there is a backlog, so let other work run
+        // before the next batch. If only newly committed entries remain, apply them without yielding.
         if (this.#appliedIndex < committed) await nextTurn();
       }
     } finally {

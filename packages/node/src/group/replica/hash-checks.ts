@@ -103,8 +103,8 @@ export class HashChecks {
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // A tie raises the alarm while its hashes still conflict. Members that were since removed or found to differ are
-    // left out, because there may never be another check to clear the tie.
+    // A tie keeps the alarm raised while its hashes conflict. The hashes of members that have since been removed or
+    // found to differ are ignored, because there may never be another check to clear the tie.
     const left = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
