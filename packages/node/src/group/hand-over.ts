@@ -7,7 +7,7 @@ export interface LeadingGroup {
   handOver(): void;
 }
 
-/** Transfers leadership away from a leader whose disk is full or stalled, since another member's may work (W12). */
+/** Moves leadership away from a leader whose disk is full or stalled, so that writes can continue elsewhere (W12). */
 export class HandOver {
   readonly #group: LeadingGroup;
   #pauseMs = PAUSE_MS.first;

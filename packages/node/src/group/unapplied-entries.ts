@@ -36,7 +36,7 @@ export interface ReadSubject {
 export interface UnappliedEntriesOptions {
   /** Returns null while the store is unavailable. */
   readonly store: () => Pick<Store, "applied" | "revision" | "get"> | null;
-  /** This must be `Applies.commitIndex`. The core's commit index may refer to entries that are not in the log yet. */
+  /** Returns the applier's commit index, not the core's, which may refer to entries that are not in the log yet. */
   readonly commitIndex: () => LogIndex;
   readonly cached: (from: LogIndex, to: LogIndex, maxBytes: number) => readonly Frame[] | null;
 }

@@ -18,7 +18,10 @@ export interface ByteBudgetOptions<T> {
 /** The memory charged for a queued operation in addition to its own bytes. */
 const WAITING_OVERHEAD_BYTES = 256;
 
-/** A full scan for expired waiters is followed by 1 ms without scans per this many waiters, to bound the CPU cost. */
+/**
+ * To bound the CPU cost, each full scan for expired waiters is followed by a time without full scans. That time is the
+ * number of waiters divided by this number, in milliseconds.
+ */
 const SCANNED_PER_MS = 1024;
 
 /** The queue array is compacted when it has more than this many unused slots at the front. */

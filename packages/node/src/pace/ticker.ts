@@ -70,7 +70,7 @@ export class Ticker {
     if (this.#planned > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks)) this.#run();
   }
 
-  /** Ends the sleep after an event has started a timeout. Ticks already due are dropped, as they would shorten it. */
+  /** Ends the sleep when an event starts a timeout. Drops the ticks already due, which would shorten that timeout. */
   wake(): void {
     if (this.#planned === 1) return;
     this.#clock.take(performance.now());

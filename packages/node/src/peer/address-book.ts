@@ -32,7 +32,8 @@ export class AddressBook {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#advertised.set(peer.serverId, peer.advertisePeer);
     else this.#advertised.delete(peer.serverId);
-    // Addresses reported by others are needed only if this node has moved. Otherwise a moved member can dial this node.
+    // Keep the addresses that the peer reports only if this node may have moved. If this node has not moved, any member
+    // that has moved can still dial it, and so reveal its new address.
     if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
   }
 

@@ -12,7 +12,8 @@ export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal
       message: `${record.name} belongs to cluster ${record.clusterId}, but ${peer.name} belongs to ${peer.clusterId}`,
     };
   }
-  // Founding members must be restored from the same snapshot, or all start empty. Later, the cluster id checks this.
+  // Founding members must all be restored from the same snapshot, or all start empty. Once the cluster has formed, the
+  // comparison of cluster ids above covers this.
   const source = record.restored?.source ?? null;
   if (record.clusterId === null && peer.clusterId === null && source !== peer.restored) {
     return {
@@ -114,7 +115,8 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
         "its data directory was replaced, so it has lost its votes and its log",
     };
   }
-  // An added member must run as a witness exactly if it was added as one. For founders, the cluster id checks this.
+  // An added member must run as a witness if and only if it was added as one. Founding members need no such check,
+  // because the cluster id depends on which of them are witnesses.
   const itself = peer.members.find((member) => member.name === peer.name);
   if (own.clusterId !== null && known?.serverId === null && itself !== undefined) {
     if (itself.witness === known.witness) return null;

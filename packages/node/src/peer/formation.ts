@@ -175,8 +175,8 @@ export class Formation {
   }
 
   /**
-   * Handles a configuration that has taken effect or been committed (R21). A node that catches up replays old
-   * configurations. Any that is older than the member list learned from peers is ignored.
+   * Handles a configuration that has taken effect or been committed (R21). A configuration that is older than the
+   * member list learned from peers is ignored. A node replays such old configurations while it catches up.
    */
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
     const directory = configuration.directory ?? null;

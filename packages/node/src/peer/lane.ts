@@ -217,8 +217,8 @@ export class LaneConnection {
     this.#pingsUnanswered = 0;
     const progress = new LinkProgress();
     this.#pingTimer = new Periodic(() => {
-      // A ping may be stuck behind data on a slow link. While data is moving, start the count below zero, which gives
-      // the kernel's buffers extra time to drain.
+      // On a slow link a ping may be stuck behind data, so missing pongs do not count while data is moving. The count
+      // restarts below zero, which gives the kernel's buffers extra time to drain afterwards.
       if (this.#stream !== null && progress.hasMoved(this.#stream))
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {

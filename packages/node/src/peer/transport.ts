@@ -166,7 +166,10 @@ export class PeerTransport {
     );
   }
 
-  /** Repeats every handshake once the cluster has formed. Peers ignore frames after one without a cluster id (R25). */
+  /**
+   * Repeats every handshake once the cluster has formed. The earlier handshakes had no cluster id, so the peers ignore
+   * all frames on those connections (R25).
+   */
   formed(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
@@ -216,7 +219,8 @@ export class PeerTransport {
   }
 
   /**
-   * Closes all lanes but the snapshot lane, over which a diverged replica still sends its hash. Peers notice at once.
+   * Closes the lanes, so that the peers notice at once that this node has left. Only the snapshot lane stays open,
+   * because a diverged replica still sends its hash over that lane.
    */
   leave(): void {
     this.#closed = true;

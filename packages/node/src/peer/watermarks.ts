@@ -53,7 +53,8 @@ export class Watermarks {
     const status = this.#options.status();
     if (status === null) return this.#own;
     const { base, commitIndex, durableIndex, durableTerm } = status;
-    // Until a snapshot's base is synced, `durableIndex` refers to the replaced entries, which may be uncommitted.
+    // Until a snapshot's base is synced, `durableIndex` refers to the entries that the snapshot replaced. The replaced
+    // entries may be uncommitted, so use 0, which leaves the watermark's index as it is.
     const index = durableIndex > base.index ? Math.min(durableIndex, commitIndex) : 0;
     this.#own = raised(this.#own, durableTerm, index);
     return this.#own;

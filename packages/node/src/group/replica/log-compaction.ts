@@ -69,7 +69,7 @@ export class LogCompaction {
     const { group, hasSpare, log, raft } = this.#options;
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;
     const base = raft.baseAt(raft.status().base.index);
-    // The core may know of a snapshot that has not been written to the log yet.
+    // Compact only if the log already has this base. The core's base may be a snapshot that is not in the log yet.
     const isKnown = log.stats().groups.some((one) => one.group === group && one.baseIndex === base?.index);
     if (base !== null && isKnown) await log.compact(group, base);
   }
@@ -86,7 +86,8 @@ export class LogCompaction {
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
     );
-    // A checkpoint can be ahead of the core's applied index, which only advances at the end of a batch.
+    // `appliedIndex` is a limit too, because the core learns it only at the end of a batch, so it can trail a
+    // checkpoint.
     return logIndex(Math.min(checkpoint, appliedIndex, tail, ...forMembers));
   }
 

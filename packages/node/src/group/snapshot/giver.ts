@@ -4,7 +4,7 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/** The term of all messages about a snapshot that replaces a damaged store. Older versions ignore term 0. */
+/** The term in all messages about a snapshot that replaces a damaged store. It is 0 so that older nodes ignore them. */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */
@@ -28,7 +28,7 @@ export class SnapshotGiver {
     this.#options = options;
     this.sender = new SnapshotSender({
       ...options,
-      // No announcement is needed, because the requesting member retries by itself.
+      // Unlike a leader, this sender repeats no announcement, because the requesting member retries by itself.
       announce: () => undefined,
       reported: (peer, ok) => {
         if (!ok) this.#refuse(peer);

@@ -172,7 +172,7 @@ export class GroupSnapshots {
       if (!(await mayBegin())) return false;
       const startMs = performance.now();
       await replica.exchange();
-      // Outgoing streams were reading the store that has just been closed.
+      // Stop the snapshots being sent to other members, because they were reading the store that has just been closed.
       this.#giver.sender.stop();
       this.#isAnnounced = raft.status().incomingSnapshot !== null;
       invariant(

@@ -13,7 +13,7 @@ const FETCH_AGAIN_MS = 500;
 const HURRY_MS = 15_000;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
-/** This limit exceeds any sender's window. Chunks beyond the limit are dropped and fetched again later. */
+/** The most chunks queued for the disk. No sender's window is this large. Excess chunks are dropped and refetched. */
 const QUEUED_CHUNKS_MAX = 64;
 
 export interface SnapshotReceiverOptions {
@@ -61,7 +61,8 @@ export class SnapshotReceiver {
   /** The complete snapshot, until it is installed or discarded. */
   #complete: Incoming | null = null;
   /**
-   * True during an installation and after a cancelled one, because the log may already start at this snapshot (S10).
+   * Whether the received files must not be deleted. This is true during an installation and after a cancelled one,
+   * because the log may already start at this snapshot (S10).
    */
   #mustKeepFiles = false;
   #work: Promise<void> = Promise.resolve();
@@ -126,7 +127,7 @@ export class SnapshotReceiver {
   tick(nowMs: number): void {
     const wanted = this.#wanted;
     if (wanted === null || !this.#options.expects(wanted.from, wanted.term)) return;
-    // Queued chunks are written before more are fetched.
+    // Do not fetch more while chunks are still queued for the disk.
     if ((this.#incoming?.queued ?? 0) > 0 || nowMs - this.#fetchedMs < FETCH_AGAIN_MS) return;
     this.#fetch(wanted, nowMs);
   }
@@ -195,7 +196,7 @@ export class SnapshotReceiver {
     this.#fetchedMs = nowMs;
     this.#take(incoming, async () => {
       const { writer } = incoming;
-      // An earlier chunk was lost.
+      // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
       if (writer === null || message.number > writer.next) return;
       if (message.number < writer.next) {
         // Acknowledge a duplicate too. It shows the sender that the link is slow, not dead.
@@ -239,7 +240,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Queues a disk operation for a stream. It is skipped if the stream was dropped, and drops the stream if it fails.
+   * Queues a disk operation for a stream. The operation is skipped if the stream has been dropped. If the operation
+   * fails, the stream is dropped.
    */
   #take(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;

@@ -37,7 +37,7 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
       if (!receiver.isGone && !response.write(bytes)) await receiver.drained();
     }
   } catch (error) {
-    // The HTTP status has already been sent, so the client detects the failure from the truncated body.
+    // The HTTP status has already been sent, so abort the response. The client detects the truncated body.
     response.destroy(error as Error);
   } finally {
     receiver.close();

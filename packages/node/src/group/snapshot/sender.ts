@@ -86,7 +86,7 @@ export class SnapshotSender {
     switch (message.kind) {
       case "fetch":
         if (transfer !== null) transfer.resume(message.next, nowMs);
-        // The follower may have repeated its fetch before it received this stream's `begin`.
+        // The follower may have repeated its fetch before it received this stream's `begin`, so reuse the stream.
         else if (follower.transfer?.isFresh === true) follower.transfer.begin();
         else void this.#open(follower, nowMs);
         return;

@@ -8,7 +8,7 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
-/** One acknowledgement shrinks the resend timeout by at most 1/16, as a burst of them makes a slow link look fast. */
+/** Each acknowledgement cuts the resend timeout by at most 1/16, because a burst can make a slow link look fast. */
 const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {
@@ -72,7 +72,7 @@ export class Transfer {
 
   /**
    * Handles a repeated fetch for the chunks from `next` on. The chunks are resent from memory (S10), but only after the
-   * retransmission timeout. On a slow link the originals may still be in transit, and duplicates would delay new
+   * retransmission timeout, because on a slow link the originals may still be in transit and duplicates would delay new
    * chunks.
    */
   resume(next: number, nowMs: number): void {

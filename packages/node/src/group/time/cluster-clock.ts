@@ -7,7 +7,10 @@ import type { ClockReading, ClockReadings } from "./clock-readings.js";
 
 /** The interval at which the leader polls all clocks. A response that arrives in a later round is ignored. */
 const ROUND_MS = 1_000;
-/** The retry interval while `isSettled` is false, which blocks some writes. A request is lost while a peer connects. */
+/**
+ * The interval for repeating clock requests while `isSettled` is false. It is short because some writes are blocked
+ * during that time, and a request is lost if its peer is still connecting.
+ */
 const ASK_AGAIN_MS = 100;
 /** After this many rounds without responses from a majority, the voters are considered to disagree. */
 const SILENT_ROUNDS_MAX = 2;
@@ -60,7 +63,10 @@ export class ClusterClock {
     return this.#isAgreed ? this.#offsetMs : null;
   }
 
-  /** Whether a poll has had a result, agreement or not, since this member became leader and its clock last jumped. */
+  /**
+   * Whether a poll has reached a result, either agreement or disagreement. Only polls since this member became leader,
+   * and since its wall clock last jumped, count.
+   */
   get isSettled(): boolean {
     return this.#isSettled && !this.#hasJumped();
   }
@@ -124,7 +130,7 @@ export class ClusterClock {
     const { learners, outgoing, voters } = configuration();
     this.#round.askedMs = nowMs;
     for (const member of new Set([...voters, ...outgoing, ...learners])) {
-      // An older version would close the connection on receiving this request.
+      // Skip members older than `CALENDAR_FORMAT`, which would close the connection on receiving this request.
       if (this.#readings.has(member) || (logFormatOf(member) ?? 0) < CALENDAR_FORMAT) continue;
       send(member, { kind: "clockRequest", group, sentMs: Math.floor(nowMs) });
     }

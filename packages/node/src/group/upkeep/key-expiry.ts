@@ -5,7 +5,7 @@ import { BackgroundScan } from "./background-scan.js";
 const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const SCAN_KEYS_MAX = 2_000;
-/** The bounds on the interval between clock entries, which is otherwise 1% of the time until the next key expires. */
+/** A clock entry is proposed after 1% of the time until the next key expires, clamped to these bounds (see `next`). */
 const CLOCK_ENTRY_MS_MIN = 200;
 const CLOCK_ENTRY_MS_MAX = 10_000;
 const NO_KEY = new Uint8Array();
@@ -15,7 +15,8 @@ export class KeyExpiry {
   readonly #keys: ExpiringKeys;
   readonly scan = new BackgroundScan();
   /**
-   * The position in the expiry index at which scans start. Only deleted keys, which are slow to skip, come before it.
+   * The position in the expiry index at which scans start. All keys before it have been deleted, and starting here
+   * avoids the slow work of skipping them.
    */
   #from: DueKey = { dueMs: 0, key: NO_KEY };
   /** The time of the next scan. A new leader scans immediately. */
@@ -40,8 +41,9 @@ export class KeyExpiry {
       this.scan.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
-    // No key is due yet. After an election, time resumes from the last timestamp in the log, so the time since that
-    // entry is added to every TTL. Proposing clock entries, which carry only a timestamp, keeps that error small.
+    // No key is due yet. A new leader resumes time from the last timestamp in the log, so an election extends every TTL
+    // by the time since that timestamp. To keep the extension small, propose clock entries, which carry only a
+    // timestamp.
     const intervalMs = Math.min(
       CLOCK_ENTRY_MS_MAX,
       Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextMs - nowMs) / 100),

@@ -38,8 +38,9 @@ export class StreamUpkeep {
     if (this.#names.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceMs = nowMs - this.#roundAtMs;
-      // A large trim takes many entries. A round proposes only one of them, and the rest are proposed between rounds.
-      // With many streams, rounds would run back to back, so the next round is put off for as long as this one took.
+      // A large trim takes many entries. A round proposes only the first, and `#sweepOn` proposes the rest between
+      // rounds. With many streams, rounds would run back to back and leave no time for that. While trims remain, the
+      // next round is therefore put off for as long as this round took.
       const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
       const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
       if (sweep !== null || sinceMs < ROUND_MS) return sweep;

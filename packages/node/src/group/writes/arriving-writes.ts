@@ -3,14 +3,17 @@ import { Linger } from "./linger.js";
 import type { LogProposal } from "./log-proposal.js";
 import { STOPPING, overloaded } from "../../base/refusals.js";
 
-/** The longest that writes wait for the leader's busy disk. The followers can commit without it (thesis §10.2.1). */
+/**
+ * The longest that writes wait for the leader's busy disk. The wait is short because the followers can commit the
+ * writes without that disk (thesis §10.2.1).
+ */
 const HOLD_MS_MAX = 3;
 /**
  * A batch with at least this many writes forwarded by other members is called a "crowd". The next forwarded writes wait
  * until the crowd is answered. After a smaller batch they do not wait, because there is CPU to spare.
  */
 const CROWD_WRITES = 8;
-/** The most bytes proposed per turn. It is far below the log's limit of 512 MiB, as one write can be very large. */
+/** The most bytes proposed per turn. The log accepts 512 MiB at a time, and the margin allows for one huge write. */
 const TURN_BYTES_MAX = 128 * 1024 * 1024;
 const TIMER_RESOLUTION_MS = 1;
 const TOO_LATE = overloaded("the write's deadline passed while it waited for a batch: nothing was done");
@@ -103,7 +106,7 @@ export class ArrivingWrites {
     let bytes = 0;
     const end = proposals.findIndex((proposal, i) => (bytes += proposal.bytes) > TURN_BYTES_MAX && i > 0);
     if (end === -1) return proposals;
-    // Keep any writes that were added to `#waiting` meanwhile. Rejecting an expired write can admit a new one.
+    // Rejecting an expired write in `take` may have admitted a new one to `#waiting`, so keep those writes too.
     this.#waiting = [...proposals.slice(end), ...this.#waiting];
     this.#wake();
     return proposals.slice(0, end);
