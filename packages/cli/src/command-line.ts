@@ -79,13 +79,14 @@ async function buildParser(
       .alias("help", "h")
       .version(version())
       .epilogue(exitCodeHelp())
-      // The help text is wrapped only if it will be shown. A usage error uses just its first line.
+      // Wrapping is on only if the user asked for help. After a usage error, `explain` reads the usage from the first
+      // line of the help text, so that line must not be wrapped.
       .wrap(asksForHelp(args) ? helpColumns() : null)
       .exitProcess(false)
   );
 }
 
-/** The boolean flags. Their values are checked here, because yargs would silently read `--json=yes` as false. */
+/** The boolean flags. `checkFlags` validates their values, because yargs would silently read `--json=yes` as false. */
 const FLAGS = new Set(
   "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password auth-without-peer-tls".split(
     " ",
@@ -144,7 +145,7 @@ function listedCommands(command: string, help: string): readonly string[] {
 /** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
 function explain(message: string, help: string, args: readonly string[]): string {
   const first = help.split("\n", 1)[0] ?? "";
-  // The help text of `completion` is the script itself and has no usage line.
+  // For `completion`, yargs prints the shell script instead of a usage line, so the usage is supplied here.
   const usage = first.startsWith("raftkv") ? first : "raftkv completion";
   const command = usage.replace(/ [<[].*$/, "");
   const more = `; see \`${command} --help\``;
@@ -202,7 +203,7 @@ class CommandParsed extends Error implements Chosen {
 }
 
 function argumentsForParser(typed: readonly string[], dashes: number): readonly string[] {
-  // Shell completion passes an unfinished command line, which may end with `--`.
+  // Shell completion passes an unfinished command line, which may end with `--`, so it is left unchanged.
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));

@@ -128,7 +128,7 @@ async function cleanUp(): Promise<void> {
 }
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => stopping.abort());
-// A closed pipe, as in `npm run demo | head`, must still stop the nodes.
+// Without this handler, a closed pipe (`npm run demo | head`) would crash the demo and leave the nodes running.
 process.stdout.on("error", () => stopping.abort());
 const startedAt = performance.now();
 try {

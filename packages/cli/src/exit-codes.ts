@@ -33,7 +33,6 @@ export const EXIT_MEANINGS: Readonly<Record<ExitCode, string>> = {
   [EXIT.removed]: "the cluster has removed this member (node)",
 };
 
-/** Returns the description of an exit code, or null if raftkv does not use that code. */
 export function exitMeaning(code: number): string | null {
   return (EXIT_MEANINGS as Readonly<Record<number, string>>)[code] ?? null;
 }

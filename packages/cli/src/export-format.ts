@@ -23,7 +23,10 @@ export function headLine(revision: number, keys: number, isExtended = false): st
   return `${JSON.stringify({ format: FORMAT, version: isExtended ? 2 : 1, revision, keys })}\n`;
 }
 
-/** The other counts in the end line. `leftOut` counts chunks of deleted streams, which the header counted as keys. */
+/**
+ * The end line's counts other than `keys`. `leftOut` is the number of internal keys that remain from deleted streams.
+ * The header's `keys` includes them, but they are not exported.
+ */
 export interface FurtherCounts {
   readonly streams: number;
   readonly records: number;

@@ -5,7 +5,7 @@ import { EXIT } from "./exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 
 const isNode = process.argv[2] === "node";
-// A node that runs as PID 1 ignores SIGHUP, which tools send to a container to request a reload.
+// SIGHUP is left out for a node, because tools send it to a container's PID 1 to request a reload, not an exit.
 endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : ENDING_SIGNALS);
 
 /** The exit code to use after standard output has failed, or null while it works. */
@@ -16,7 +16,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   output.exit = error.code === "EPIPE" ? EXIT.done : EXIT.refused;
   if (output.exit !== EXIT.done)
     process.stderr.write(`error: standard output: ${error.message} (${error.code ?? "EIO"})\n`);
-  // A command that cleans up on SIGHUP, by stopping nodes or deleting files, must also clean up now.
+  // Some commands clean up on SIGHUP, by stopping nodes or deleting files. Emitting SIGHUP runs that cleanup now.
   if (hasHandler("SIGHUP")) process.emit("SIGHUP", "SIGHUP");
   else process.exit(output.exit);
 });
@@ -24,7 +24,8 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 // A failure to write to standard error is ignored, because the exit code still reports the result.
 process.stderr.on("error", () => undefined);
 
-// On a crash Node.js would exit with 1, which means a negative answer here. A node installs its own handler.
+// On a crash Node.js would exit with 1, which raftkv uses for negative answers such as "key not found". This handler
+// exits with another code. A node is excluded because it installs its own handler.
 if (!isNode) {
   process.on("uncaughtException", (error) => {
     process.stderr.write(`error: ${error.stack ?? error.message} (INTERNAL)\n`);
@@ -44,7 +45,8 @@ function workingDirectory(): string {
   }
 }
 
-// The bundle is CommonJS, which has no top-level await. This exit code remains if the command never finishes.
+// `then` is used because the bundle is CommonJS, which has no top-level await. The exit code is preset to a failure, in
+// case the event loop runs empty before the command has finished.
 process.exitCode = EXIT.brokenInvariant;
 void runCommandLine(process.argv.slice(2), {
   out: process.stdout,

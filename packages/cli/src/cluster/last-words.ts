@@ -43,7 +43,7 @@ function readFrom(path: string, from: number): string {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);
-    // If the file has shrunk, it was truncated (by logrotate, for example), so all of its content is new.
+    // A file shorter than `from` was truncated (by logrotate, for example), so `from` is ignored.
     const start = Math.max(from > size ? 0 : from, size - TAIL_BYTES);
     const bytes = Buffer.alloc(Math.max(0, size - start));
     return bytes.subarray(0, readSync(file, bytes, 0, bytes.length, start)).toString("utf8");

@@ -28,7 +28,8 @@ function isStillThere(path: string, fd: number): boolean {
 function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number | null {
   const fd = openSync(path, "a+");
   try {
-    // The holder deletes the file before unlocking it, so a lock on a deleted file does not count.
+    // A holder deletes the file before unlocking it. If we opened the file just before that, we have locked a deleted
+    // file, which excludes nobody. `isStillThere` detects that case.
     if (tryLock(fd) && isStillThere(path, fd)) {
       ftruncateSync(fd, 0);
       writeSync(fd, String(process.pid));
@@ -42,7 +43,7 @@ function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number |
   return null;
 }
 
-/** Formats the holder's pid for an error message. The file may have been deleted by now. */
+/** Formats the holder's pid for an error message, or returns "" if the lock file has been deleted meanwhile. */
 function holderOf(path: string): string {
   try {
     return ` (pid ${readFileSync(path, "utf8").trim()})`;

@@ -11,7 +11,7 @@ export const { tuning } = createRequire(import.meta.url)("../../bin/node-process
 /** The expected reader of `node.log`, which decides the log style if the node's settings do not. */
 export type LogReader = "person" | "program";
 
-/** Selects text logs for a human reader, unless the user chose a style. By default a node logs JSON to files. */
+/** A node that logs to a file writes JSON by default. This selects text for a person, unless the user chose a style. */
 export function withLogStyle(
   env: Environment,
   { logStyle = "auto" }: Pick<NodeOptions, "logStyle">,

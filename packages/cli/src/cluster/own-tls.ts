@@ -4,7 +4,7 @@ import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import type { Environment } from "./node-environment.js";
 
-/** `cluster start` has no TLS flags. Like its nodes, it reads the environment variables. */
+/** Empty TLS flags. `cluster start` has no such flags, so its TLS settings come only from environment variables. */
 const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /** Returns the TLS settings for probing the started nodes, or null. Throws USAGE if a client certificate is missing. */

@@ -40,7 +40,8 @@ function commandLineFromPs(pid: number): string | null {
 function hasEnded(pid: number): boolean {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The parenthesized name may contain any character. After it, field 1 is the state and 18 the thread count.
+    // The process name, in parentheses, may contain any character, so the fields are counted from the last parenthesis.
+    // `fields[0]` is the state, and `fields[17]` is the thread count.
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     return (fields[0] === "Z" || fields[0] === "X") && Number(fields[17]) <= 1;
   } catch {

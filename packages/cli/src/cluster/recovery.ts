@@ -30,7 +30,7 @@ export class Recovery {
   async poll(timeoutMs: number): Promise<void> {
     this.#said = lastProgress(this.#logPath, this.#process.logFromByte) ?? this.#said;
     const status = await probeStatus(this.node.client, { timeoutMs, tls: this.#tls });
-    // Another process may be listening on the node's port.
+    // The pid is compared because another process may be listening on the node's port.
     if (status.ok && status.value.pid === this.#process.pid) this.#status = status.value;
     this.#needsLogin ||= !status.ok && status.denial !== undefined;
   }
@@ -52,7 +52,7 @@ export class Recovery {
     return this.#status?.members ?? [];
   }
 
-  /** Checks whether the node is missing from `members`. A removed node keeps running until it learns of its removal. */
+  /** Checks whether the node is missing from `members`, which means that it was removed but has not exited yet. */
   isLeftOutOf(members: NodeStatus["members"]): boolean {
     const isThisNode = ({ name, serverId }: NodeStatus["members"][number]): boolean =>
       serverId === null ? name === this.node.name : serverId === this.#status?.serverId;

@@ -29,7 +29,7 @@ import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "./wait.js";
 
-/** A node takes up to a second to report that it is not ready. */
+/** This is above one second, because a node can take that long to report that it is not ready. */
 const PROBE_TIMEOUT_MS = 1_500;
 const PROBE_EVERY_MS = 50;
 /** How long to wait for a node that was just killed to release its ports. */
@@ -44,7 +44,6 @@ export interface StartedCluster {
   readonly state: ClusterState;
   readonly resumed: boolean;
   readonly started: readonly StartedNode[];
-  /** The TLS settings for probing the nodes, or null. */
   readonly tls: Tls | null;
   readonly servesEtcd: boolean;
 }
@@ -65,7 +64,7 @@ function refuseRunning(directory: string, state: ClusterState): void {
 }
 
 function refuseForeign(directory: string): void {
-  // The cluster lock file is already there, and a new file system contains lost+found.
+  // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
   const content = existsSync(directory)
     ? readdirSync(directory).filter((name) => !name.startsWith("cluster.") && name !== "lost+found")
     : [];
@@ -177,7 +176,7 @@ export async function waitUntilServing(
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
   let serving = false;
   let members: Recovery["members"] = [];
-  // A removed node is about to exit, so it must not be reported as running.
+  // A node that is missing from `members` was removed and will exit. Wait for that, so as not to report it as running.
   const hasSettled = (node: Recovery): boolean =>
     node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
   const isSettled = (): boolean => {
@@ -206,8 +205,8 @@ export async function waitUntilServing(
     {
       limitMs,
       everyMs: PROBE_EVERY_MS,
-      // Progress restarts the time limit. Once the cluster serves, it no longer counts: client writes advance the
-      // applied index, and would extend the wait for a hung node forever.
+      // Any progress restarts the time limit, but only until a leader is serving. From then on client writes keep
+      // advancing the applied indexes, which would extend the wait for a hung node forever.
       progress: () => (serving ? "serving" : recoveries.map(({ mark }) => mark).join()),
     },
   );

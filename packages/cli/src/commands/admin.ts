@@ -232,7 +232,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
           ),
       (argv) => {
         chosen.action = async () => {
-          // This module loads the node package, which the other admin commands do not need.
+          // The import is lazy because force-new-cluster.ts loads the node package, which no other admin command needs.
           const { forceCluster } = await import("./force-new-cluster.js");
           return forceCluster(context, argv);
         };

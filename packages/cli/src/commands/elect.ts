@@ -23,7 +23,7 @@ interface ElectArguments extends ClusterOptions {
   readonly margin: string;
 }
 
-/** The timeout for resigning. It is short because a second Ctrl-C is ignored, and the lease expires anyway. */
+/** The timeout for resigning. It is short because Ctrl-C cannot interrupt the wait, and the lease expires anyway. */
 const RESIGN_MS = 1_000;
 
 async function sayLeader(context: Context, json: boolean, token: number, value: Uint8Array): Promise<void> {

@@ -23,13 +23,12 @@ interface Health {
   readonly reachable: boolean;
   readonly healthy: boolean;
   readonly ready: boolean;
-  /** The reason why the node is not ready, or null. */
   readonly reason: string | null;
 }
 
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<Health> {
   const { denial, endpoint, name, reason } = row;
-  // The health and readiness endpoints need no login, even when the status endpoint does.
+  // A node that requires a login for its status can still be probed, because /health and /ready need no login.
   const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
   if (!reachable) return { name, endpoint, reachable, healthy: false, ready: false, reason };
   const [health, ready] = await Promise.all([

@@ -53,7 +53,7 @@ interface Target {
   readonly putOf: (entry: ExportEntry) => Operation;
 }
 
-/** Imports all entries and returns the number of keys. Before it throws BAD_INPUT, it imports all earlier lines. */
+/** Imports all entries and returns the number of keys. The lines before a bad line are still imported (BAD_INPUT). */
 async function putAll(
   reader: ExportReader,
   input: Readable,
@@ -75,8 +75,8 @@ async function putAll(
         progress.at(reader.count, reader.total);
       }
     }
-    // `end` also sets the stream's fence. It is skipped if the export is truncated, because the fence could block a
-    // later import of the complete export.
+    // A truncated export gets `flush` instead of `end`. `end` would also set the stream's fence (a token that writers
+    // must present), which could block a later import of the complete export.
     await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;

@@ -26,7 +26,7 @@ async function grant(context: Context, argv: ClusterOptions & { readonly ttl: st
   const ttlMs = parseDuration("TTL", argv.ttl);
   const lease = await withClient(context, argv, async (client, timeoutMs) => {
     const granted = await client.lease({ ttlSeconds: ttlMs / 1000, timeoutMs });
-    // This command does not renew the lease. `lease keep-alive` does.
+    // Stop the client's automatic renewal, because renewing is the job of `lease keep-alive`.
     granted.stop();
     return { lease: granted.id, ttlMs: granted.ttlMs };
   });

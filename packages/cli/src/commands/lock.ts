@@ -35,7 +35,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   if (argv.noWait && argv.wait !== undefined)
     throw usageError("--wait and --no-wait cannot be used together");
   return withClient(context, argv, async (client) => {
-    // On a signal the waiter removes its key from the queue, so that later waiters are not blocked by it.
+    // A signal aborts the wait, which removes our key from the lock's queue, so that it does not block later waiters.
     const lock = await untilSignalled<Lock | null>((signal) =>
       argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })

@@ -39,7 +39,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   "Logging:": ["logLevel", "logStyle"],
 };
 
-/** Returns the options without yargs defaults, which would override environment variables and the config file. */
+/** Returns the yargs options. They have no defaults, since those would override the environment and the config file. */
 function nodeOptions(): Record<string, Options> {
   const options: Record<string, Options> = { config: textOption("a YAML file of settings") };
   for (const [name, { default: fallback, description, kind }] of Object.entries(SETTINGS))

@@ -27,7 +27,7 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     term,
     commitIndex,
     appliedIndex,
-    // Under load the node's revision has moved on since the hash, so the table shows the revision that was hashed.
+    // Under load `revision` may be newer than the hash, so the table shows the revision that was hashed, if any.
     hashRevision ?? revision,
     hash?.slice(0, HASH_DIGITS),
   ];
@@ -106,7 +106,7 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
           await sayRows(context, rows);
           for (const { name, endpoint, reason, status } of rows) {
             if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
-            // Older nodes do not report these fields.
+            // `?? null` also covers older nodes, which do not report these fields.
             const failure = status?.failure ?? null;
             const hashAlarm = status?.hashAlarm ?? null;
             if (failure !== null) context.err.write(`${name} is not serving: ${failure.message}\n`);

@@ -49,7 +49,7 @@ export async function withClient<T>(
     maxFrameBytes: FRAME_BYTES_MAX,
     // The id keeps the command away from another cluster that has taken over the ports of a stopped local cluster.
     ...(clusterId === null ? {} : { clusterId }),
-    // The files are reread for each connection, because a lock may be held past a certificate's expiry.
+    // `tls` rereads the certificate files for each connection, because `raftkv lock` may outlive a certificate.
     ...(tls === null ? {} : { tls: () => findTls(options, context) ?? tls }),
   };
   const passwords = login === null ? null : new PasswordSource(options, context, login);

@@ -11,7 +11,7 @@ import { shellWord } from "../output/shell-word.js";
 export interface Endpoint {
   readonly address: string;
   readonly name: string | null;
-  /** Whether the user gave this address. If so, it is reported even when no member has it any more. */
+  /** Whether the user gave this address. If so, node tables list it even when it no longer belongs to any member. */
   readonly isWanted: boolean;
 }
 
@@ -21,7 +21,7 @@ export function parseEndpoints(setting: string, text: string): readonly Endpoint
     throw usageError(
       `${setting} has an @, but takes only addresses: use the login options for a user and password`,
     );
-  // `findTls` checks the URL schemes.
+  // Any `http://` or `https://` is ignored here, because `findTls` checks the schemes.
   const { addresses, wrong } = parseEndpointList(text);
   if (wrong !== null || addresses.length === 0)
     throw usageError(`${setting} is "${text}", but must be HOST:PORT,… as in 127.0.0.1:7401,127.0.0.1:7402`);
@@ -74,7 +74,7 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   const directory = localCluster(...from);
   const state = directory === null ? null : readCluster(directory);
   if (directory === null || state === null || runningNodes(directory, state).length > 0) return null;
-  // In a subdirectory, `cluster start` without --dir would create a new cluster.
+  // If the cluster is in a parent directory, the advice needs --dir. Without it, `cluster start` creates a new cluster.
   const dir = findCluster(dirname(resolve(from[2]))) === directory ? ` --dir ${shellWord(directory)}` : "";
   return `no node of the cluster in ${directory} is running: \`raftkv cluster start${dir}\` resumes it`;
 }

@@ -24,7 +24,10 @@ const LOOK_MS = 200;
 
 /** Caches the login, so that a command asks for the password only once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
-/** Remembers that the password came from a regular file, which may be missing briefly while it is replaced. */
+/**
+ * The commands whose password came from a regular file. `hasPasswordFile` stays true for them even while the file is
+ * briefly missing because it is being replaced.
+ */
 const HAD_FILE = new WeakSet<LoginArguments>();
 
 /** Returns the user and password, or null if no user was given. @throws {CliError} USAGE. */
@@ -63,7 +66,7 @@ export async function awaitNewPassword(
   return false;
 }
 
-/** Checks for a regular password file. A pipe, such as `<(pass show raftkv)`, cannot be read a second time. */
+/** Checks whether the password comes from a regular file, and so can be reread. A pipe can be read only once. */
 export function hasPasswordFile(argv: LoginArguments, context: Context): boolean {
   const file = passwordFileOf(argv, context);
   if (file === null || file.text === "-") return false;

@@ -43,7 +43,8 @@ export class PasswordSource {
   async #renew(): Promise<void> {
     const latest = async (): Promise<Login> => (await latestLogin(this.#argv, this.#context)) ?? this.#given;
     const isSame = (await latest()).password === this.#given.password;
-    // The client also asks for the password when its ticket has expired, so check that it was really rejected.
+    // The client asks again after a rejection, but also when its login has merely expired. So if the file is unchanged,
+    // test the password, and wait for a new one only if the cluster refuses it.
     if (isSame && (await this.#isRefused())) {
       const isRenewed = await awaitNewPassword(this.#argv, this.#context, this.#given, this.#closed.signal);
       if (!isRenewed) this.#logIn = null;

@@ -116,7 +116,8 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
 
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
-  // When a host name has several addresses, Node.js throws an AggregateError with an empty message.
+  // A plain connection's error is usually clear as it is. `dialErrorOf` explains the exceptions: a reset, and the empty
+  // message that Node.js gives when a host name has several addresses.
   if (tls === null && error.code !== "ECONNRESET" && error.message !== "") return error.message;
   const { dialErrorOf } = await import("@raftkv/client");
   return inOptions(dialErrorOf(error, tls !== null).message);

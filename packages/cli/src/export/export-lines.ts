@@ -77,7 +77,10 @@ export class ExportLines {
   }
 }
 
-/** A stream's records are in keys just after its name. This widens a span that has the name but not those keys. */
+/**
+ * Extends the end of the span, if necessary, to include the last stream's chunks. The chunks are the keys that hold a
+ * stream's records, and they sort just after the stream's name.
+ */
 function withChunks(span: Span, streams: readonly StreamInfo<Uint8Array>[]): Span {
   const last = streams.at(-1);
   if (last === undefined) return span;

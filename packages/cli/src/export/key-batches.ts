@@ -3,7 +3,10 @@ import { isRefusal, naming, quoted } from "./naming.js";
 
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
-/** The cluster raises these errors even for operations that it does not run, so a dry run can reproduce them. */
+/**
+ * The errors that the cluster raises even for an operation in the branch of a transaction that is not taken.
+ * `#narrowed` can therefore reproduce them without writing anything.
+ */
 const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
 export interface KeyChange {
@@ -96,7 +99,7 @@ export class KeyBatches {
 
   /** Bisects a rejected batch to find the key that caused the error. */
   async #narrowed(changes: readonly KeyChange[], error: RaftKvError): Promise<RaftKvError> {
-    // Only a key that contains a zero byte can be reserved for a stream.
+    // Keys that are reserved for streams always contain a zero byte, so only such keys are named.
     if (error.code === "RESERVED_KEY")
       return naming(textOf(changes.filter(({ key }) => key.includes(0))), error);
     if (changes.length === 1 || !WHOLE_TXN_ERRORS.has(error.code)) return naming(textOf(changes), error);

@@ -55,9 +55,9 @@ export class Lifetimes {
     const name = nameOf(key);
     const before = this.#before.get(name) ?? 0;
     if (modRevision <= this.#revisionBefore) return before;
-    // The key was written after the first listing began, so the second listing applies. A key that is missing there has
-    // either expired or been rewritten without a TTL. It counts as expired, and keeps its lifetime from the first
-    // listing, if that lifetime was short enough to run out between the listings (`#tookMs`).
+    // The key was written after the first listing began, so the second listing applies. A key that is missing from the
+    // second listing has either expired or been rewritten without a TTL. If `before` was short enough to run out during
+    // the listings (`#tookMs`), assume that the key expired, and return `before`. Otherwise the key is permanent.
     return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
   }
 }

@@ -40,7 +40,7 @@ export class StreamImport {
     }
     if (this.#writer === null) {
       await withStreamName(this.#line, this.#checkSkipped());
-      // An earlier import of a shorter export may have set the fence already.
+      // The writer presents the export's fence token, because an earlier import may already have set that fence.
       const fence = this.#line.fence === null ? {} : { fence: this.#line.fence };
       this.#writer = this.#stream.writer({ matchSeq: record.seq, pipelineSize: PIPELINE_SIZE, ...fence });
     }
@@ -86,7 +86,7 @@ export class StreamImport {
     if (skipped === null) return;
     const { seq } = skipped;
     for await (const own of this.#stream.read({ from: { seq }, end: { seq: seq + 1 }, skipTrimmed: true })) {
-      // The cluster caps timestamps at its own clock, so the stored timestamp may be earlier than the exported one.
+      // The cluster lowers an imported timestamp that is ahead of its clock, so only a later timestamp is a mismatch.
       if (!skipped.body.equals(own.body) || own.timestampMs > skipped.timestampMs)
         throw otherStream(this.#line);
     }

@@ -3,7 +3,7 @@ import type { Fields } from "./line-fields.js";
 /** The warnings are capped, so that a file from another program does not flood the terminal. */
 const NAMED_MAX = 20;
 
-/** Warns once about each unknown field. Unknown fields cannot be an error, because 0.1.0 and 0.2.0 accept them. */
+/** Warns once about each unknown field. It is not an error, because raftkv 0.1.0 and 0.2.0 accept unknown fields. */
 export class UnknownFields {
   readonly #warn: (text: string) => void;
   readonly #warned = new Set<string>();

@@ -7,7 +7,7 @@ import type { Link } from "./link.js";
 const ZERO = Uint8Array.of(0);
 
 const FIRST_PAGE_KEYS = 32;
-/** This many values of etcd's default maximum size still fit into one response. */
+/** A page of this many keys fits into one response, even if every value has etcd's default maximum size. */
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 

@@ -18,7 +18,7 @@ export class Changes {
     this.#source = source;
   }
 
-  /** Returns the next response, or null after `waitMs` or a failure. A new watch starts at `revision`. */
+  /** Returns the next response, or null after `waitMs` or a failure. If no watch is open, opens one at `revision`. */
   async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
     const stream = this.#stream ?? (await this.#open(revision));
     if (this.#pending === null) {

@@ -134,7 +134,7 @@ async function checkSides(
   });
   if (source.clusterId === target.clusterId) throw usageError("--from-etcd names the cluster itself");
   if (keys === 0) return;
-  // Reject streams now. Their chunks cannot be deleted as keys, so the copy would fail after it had changed data.
+  // Fail early if the target has a stream. The copy cannot delete a stream's internal keys, so it would fail halfway.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
@@ -195,7 +195,7 @@ function sourceUser({ env }: Context, { fromUser }: Arguments): User | null {
   if (fromUser === undefined) return null;
   const name = unescapeText(fromUser);
   const password = env["RAFTKV_FROM_PASSWORD"];
-  // etcdctl accepts NAME:PASSWORD, but other users on the machine can read a process's arguments.
+  // Unlike in etcdctl, NAME:PASSWORD is rejected, because other users on the machine can read a process's arguments.
   if (name === "" || name.includes(":") || password === undefined)
     throw usageError("--from-user takes only a name: put the password into RAFTKV_FROM_PASSWORD");
   return { name, password };

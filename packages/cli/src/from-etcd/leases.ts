@@ -9,7 +9,7 @@ const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 const RENEW_EVERY_MS = 200;
 const RENEWAL_MS_MAX = 10_000;
-/** The TTL of the copy of a lease that has already expired in etcd, which then no longer reports the real TTL. */
+/** The TTL for copying a lease that has already expired in etcd, since etcd no longer reports that lease's TTL. */
 const ENDED_TTL_SECONDS = 5;
 
 interface Copied {
@@ -98,7 +98,8 @@ export class Leases {
   }
 
   /**
-   * Lists etcd's leases. If the user lacks the permission, the list is empty and `compare` checks each copy instead.
+   * Lists etcd's leases. When a prefix is imported, the user may lack the permission to list them. The result is then
+   * empty, which makes `compare` look up each copied lease individually.
    */
   async #listed(): Promise<Id[]> {
     try {
@@ -119,7 +120,7 @@ export class Leases {
     while (await delay(RENEW_EVERY_MS, true, { signal }).catch(() => false)) {
       const nowMs = performance.now();
       const due = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= nowMs);
-      // Failed renewals are retried in the next round. A lasting outage also fails the import's other calls.
+      // The error can be ignored: the next round retries, and a lasting outage is reported by the import's other calls.
       await this.#renew(due).catch(() => undefined);
     }
   }

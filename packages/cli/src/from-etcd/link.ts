@@ -7,7 +7,7 @@ import { EXIT } from "../exit-codes.js";
 import type { EtcdRange } from "./all-keys.js";
 
 const RETRY_MS = 250;
-/** The timeout for a call, which must allow for one page of a large range. */
+/** The default timeout for a call. It is long enough to read one page of a large range. */
 const CALL_MS = 60_000;
 /** The timeout for a small request, after which the link tries another member. */
 const SMALL_CALL_MS = 10_000;
@@ -41,10 +41,10 @@ interface Connected {
 
 /** A connection to a cluster through etcd's API. It uses one member until that member fails, then the next. */
 export class Link {
-  /** How long a call is retried, measured from its start. A change also applies to calls in progress. */
+  /** How long a call is retried, measured from the call's start. A new value also applies to calls in progress. */
   retryForMs: number;
   readonly name: string;
-  /** All requests stay within this range, because the user may have no permission outside it. */
+  /** All requests stay within this range, because the logged-in user may have no permission outside it. */
   readonly range: EtcdRange;
   readonly #options: LinkOptions;
   readonly #closed = new AbortController();

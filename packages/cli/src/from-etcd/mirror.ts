@@ -17,7 +17,9 @@ import { Writer } from "./writer.js";
 export const RETRY_FOR_MS = 60_000;
 /** How often leases and revisions are compared. */
 const LOOK_EVERY_MS = 1_000;
-/** After Ctrl-C the mirror catches up with etcd. If that stalls for this long, it makes a full copy instead. */
+/**
+ * After Ctrl-C the mirror catches up with etcd. If it makes no progress for this long, it makes a full copy instead.
+ */
 const SILENCE_MS = 5_000;
 /** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
@@ -48,7 +50,7 @@ export class Mirror {
   readonly #options: MirrorOptions;
   readonly #leases: Leases;
   readonly #changes: Changes;
-  /** Null unless a prefix is imported. */
+  /** Detects other clients' writes under the imported prefix. It is null if all keys are imported. */
   readonly #others: OtherWriters | null;
   #writer: Writer;
   /** The target matches etcd at this revision, so watch events up to this revision are ignored. */
@@ -173,8 +175,9 @@ export class Mirror {
     }
     for (const { kv, type } of events) {
       if (kv === null || kv.mod_revision <= this.#skippedTo) continue;
-      // Without a prefix every revision has an event, so a gap means lost events. Some etcd versions silently drop the
-      // deletions at the revision that they compact to.
+      // When all keys are imported (`#others` is null), every revision has an event, so a gap means that events were
+      // lost. This can happen because some etcd versions silently drop the deletions at the revision that they compact
+      // to.
       if (this.#others === null && kv.mod_revision > this.revision + 1)
         throw new MustCopy(`etcd reported no change for revision ${this.revision + 1}`);
       if (kv.mod_revision > this.revision) await this.#writer.endTransaction();
@@ -218,15 +221,15 @@ export class Mirror {
   }
 
   /**
-   * Throws if clients have switched to the target. Their leases in etcd will expire, and mirroring those expiries would
-   * delete keys that the clients still use.
+   * Throws if another client writes to the target, which means that clients have switched over from etcd. Their leases
+   * in etcd will then expire, and mirroring those expiries would delete keys that the clients still use.
    */
   async #refuseOtherWriters(): Promise<void> {
     const before = this.#seen;
     await this.#noteTarget();
     const isAhead = this.#seen.revision - before.revision > this.#seen.transactions - before.transactions;
     if (!((await this.#others?.areFound()) ?? isAhead)) return;
-    // An expired lease also creates a revision, so rule that out first.
+    // The unexplained revision may come from a lease that expired on the target. If so, this call throws MustCopy.
     await this.#renewLeases();
     const where = this.#others === null ? "to the cluster" : "below the prefix";
     const message = `another client is writing ${where}, so the import stopped following etcd at revision ${this.revision}`;
@@ -252,7 +255,8 @@ export class Mirror {
     if (this.#floor > enough) return;
     // Skipping an unnecessary compaction preserves the history of prefixes that were imported earlier.
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
-    // A client may resume its watch at `latest` + 1. That fails only below the floor, so the floor needs at least + 2.
+    // A client may resume its watch at `latest` + 1. That watch must fail, and only revisions below the floor do, so
+    // the floor has to be at least `latest` + 2.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#noteTarget();

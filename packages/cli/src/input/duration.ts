@@ -2,7 +2,7 @@ import { unescapeText } from "./arguments.js";
 import { usageError } from "../errors.js";
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
-/** A timer of 2^31 ms or more fires immediately (J). */
+/** The longest delay that a timer supports. Node.js fires a timer of 2^31 ms or more immediately (J). */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /** Parses `1.5h` or Go's `1h30m`, in which the units must decrease. Returns NaN for anything else. */

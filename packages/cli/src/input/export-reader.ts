@@ -25,7 +25,6 @@ export interface ExportEntry {
 export class ExportReader {
   /** The number of keys according to the header. */
   total = 0;
-  /** The number of key lines read so far. */
   count = 0;
   /** The number of keys that were skipped because they have a lease. */
   withLease = 0;

@@ -15,7 +15,6 @@ const NEWLINES: Readonly<Record<TextEncoding, Buffer>> = {
 };
 
 export interface Line {
-  /** The line number, starting at 1. */
   readonly number: number;
   readonly text: string;
 }

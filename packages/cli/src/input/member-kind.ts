@@ -1,6 +1,9 @@
 import type { MemberInfo } from "@raftkv/client";
 
-/** Returns how many voters with data must be added for a new witness to leave witnesses in the minority (R24). */
+/**
+ * Witnesses must stay a minority of the voters (R24). Returns how many more voters with data are needed before one more
+ * witness may vote.
+ */
 export function missingDataVoters(members: readonly MemberInfo[]): number {
   const voters = members.filter(({ role }) => role === "voter");
   const witnesses = voters.filter(({ witness }) => witness).length;

@@ -8,7 +8,7 @@ import { endBy } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
-/** A larger file cannot be a password file. The client enforces the limit on the password itself. */
+/** The most that is read from a password file. The password's own, smaller limit is checked by the client library. */
 const FILE_BYTES_MAX = 64 * 1024;
 
 /**
@@ -40,7 +40,7 @@ export async function readPassword(context: Context, setting: string, path: stri
   return password;
 }
 
-/** Prompts for a password without echo. If there is no terminal, the error suggests the option `instead`. */
+/** Prompts for a password without echo. `instead` names the option that the error suggests if there is no terminal. */
 export async function askPassword(context: Context, question: string, instead: string): Promise<string> {
   const terminal = await openTerminal(context);
   if (terminal === null) throw usageError(`there is no terminal to ask for a password: give ${instead}`);

@@ -18,7 +18,10 @@ export function describeLoneSurrogate(text: string): string {
   return `half of a surrogate pair, \\u${half.charCodeAt(0).toString(16)}`;
 }
 
-/** Detects the encoding from the byte-order mark, or from zero bytes, since all expected input starts with ASCII. */
+/**
+ * Detects the encoding from the byte-order mark. Without a mark it uses the positions of zero bytes: all expected input
+ * starts with ASCII characters, which UTF-16 and UTF-32 pad with zeros.
+ */
 export function encodingOf(start: Buffer): TextEncoding {
   const hex = start.toString("hex", 0, ENCODING_BYTES);
   if (/^(?:fffe0000|0000feff|..000000|000000..)/.test(hex)) return "UTF-32";

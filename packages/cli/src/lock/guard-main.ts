@@ -15,7 +15,8 @@ const LOOK_AT_STOPPED_MS = 500;
 
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
 
-// A service manager signals all processes of a service at once, and may then kill raftkv. The guard must survive.
+// Termination signals are ignored. A service manager may signal all processes of a service and then kill raftkv, and
+// the guard must still be there to stop the work.
 for (const signal of ENDING_SIGNALS) process.on(signal, () => undefined);
 createInterface({ input: process.stdin })
   .on("line", (line) => (holder.order = JSON.parse(line) as GuardOrder))
@@ -27,7 +28,8 @@ function say(line: string): void {
 
 async function pause(ms: number): Promise<void> {
   await sleep(ms);
-  // Timers fire before I/O. If this process was paused, one more event-loop turn reads the pending orders.
+  // Timers fire before I/O, so after this process was suspended, newer orders may still be unread. One more event-loop
+  // turn reads them, so that the guard does not act on an outdated deadline.
   await nextTurn();
 }
 

@@ -5,7 +5,10 @@ import type { WorkIdentity, WorkPlan } from "./work.js";
 
 /** A message to the guard, sent as one line of JSON. Each order replaces the previous one. */
 export interface GuardOrder {
-  /** The first order precedes the command's start, so that it is never unguarded, and so has no pid yet. */
+  /**
+   * The command to guard. The first order is sent before the command starts, so that the command is never unguarded.
+   * That order carries a `WorkPlan`, which has no pid.
+   */
   readonly work: WorkPlan | WorkIdentity;
   /** The `machineMs()` time at which the command must be stopped, unless a later order extends it. */
   readonly untilMs: number;
@@ -20,8 +23,8 @@ export function machineMs(): number {
 }
 
 /**
- * The descriptor on which the guard inherits our standard error. If the guard got a pipe as descriptor 2, Node.js would
- * make it non-blocking. The command shares that pipe, and its writes would then fail whenever the pipe is full.
+ * The guard inherits our standard error as descriptor 3 instead of 2. Node.js makes a pipe on descriptor 2
+ * non-blocking. The command shares that pipe, so the command's writes would then fail whenever the pipe is full.
  */
 export const MESSAGES_FD = 3;
 
@@ -39,7 +42,7 @@ export class Guard {
       detached: true,
       stdio: ["pipe", "ignore", "ignore", 2],
       cwd: "/",
-      // These variables are meant for raftkv or the command, and would make the guard load extra files.
+      // These variables are cleared because they would make the guard load files meant for raftkv or the command.
       env: { ...process.env, NODE_OPTIONS: "", NODE_EXTRA_CA_CERTS: "" },
     });
     this.#process.on("error", (error) => onGone(error.message));

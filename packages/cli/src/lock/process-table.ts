@@ -9,11 +9,11 @@ export interface ProcessRow {
   readonly session: number;
   /** The start time, which distinguishes this process from a later one with the same pid. */
   readonly started: string;
-  /** `ended` means a zombie. In a container without an init process, a zombie is never reaped. */
+  /** `ended` means a zombie. Zombies must not count as running, since a container without init never reaps them. */
   readonly state: "running" | "stopped" | "ended";
 }
 
-/** The maximum number of passes over /proc, since a busy machine has new processes in every pass. */
+/** The maximum number of passes over /proc. Without a limit, a busy machine would show new processes forever. */
 const LISTINGS_MAX = 8;
 
 function stateOf(letter: string): ProcessRow["state"] {
@@ -46,7 +46,7 @@ export function rowFromProc(pid: number): ProcessRow | null {
 
 function tableFromProc(): ProcessRow[] {
   const rows = new Map<number, ProcessRow | null>();
-  // A process may fork and exit between the listing and the read. The next listing finds its child.
+  // A process may fork and exit after /proc was listed, so the listing is repeated to find such a child.
   for (let listings = 0; listings < LISTINGS_MAX; listings += 1) {
     const pids = readdirSync("/proc").map(Number);
     const fresh = pids.filter((pid) => Number.isInteger(pid) && !rows.has(pid));

@@ -48,7 +48,10 @@ class Holding {
   readonly #context: Context;
   readonly #options: HoldingOptions;
   readonly #guard = new Guard((why) => this.#say(`warning: the guard against kill -9 is gone: ${why}`));
-  /** Null if the command runs in its own process group. */
+  /**
+   * Detects signals that the command has already received through our process group. It is null if the command runs in
+   * its own group.
+   */
   readonly #signalProbe: GroupSignalProbe | null;
   readonly #refused = new Set<number>();
   #work: Work | null = null;
@@ -91,7 +94,10 @@ class Holding {
     return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
   }
 
-  /** Forwards a signal. Only SIGTERM starts the grace period, since programs may use the others to reload or cancel. */
+  /**
+   * Forwards a signal to the command. Only SIGTERM starts the grace period before SIGKILL, because a program may handle
+   * the other signals (to reload, for example) and keep running.
+   */
   async forward(signal: NodeJS.Signals): Promise<void> {
     this.#wasSignalled = true;
     const reachedGroup = (await this.#signalProbe?.reachedGroup(signal)) === true;
@@ -153,7 +159,7 @@ class Holding {
    * renewal before the old deadline passes.
    */
   #keepOrdering(plan: WorkPlan): void {
-    // The margin is a percentage of the TTL. The remaining time stands in for the TTL, and is never larger.
+    // The margin is a percentage of the TTL. `remainingMs` approximates the TTL here, and never exceeds it.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
     const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
     this.#orderTimer = setInterval(() => this.#order(), everyMs);

@@ -3,7 +3,10 @@ import type { ChildProcessByStdio } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 
-/** If `cat` does not respond in this time, the signal is forwarded. A duplicate signal is better than a lost one. */
+/**
+ * How long `GroupSignalProbe` waits for its `cat` process. After that it assumes that the command did not get the
+ * signal, because a duplicate signal is better than a lost one.
+ */
 const ANSWER_MS = 1_000;
 
 /**
@@ -31,9 +34,9 @@ function startCat(): Cat {
 }
 
 /**
- * Distinguishes Ctrl-C, which the command also received, from `kill -INT`, which must be forwarded. Many programs skip
- * their cleanup on a second SIGINT. Node.js does not report a signal's sender, so this class runs a `cat` in our
- * process group and checks whether the signal killed it.
+ * Distinguishes Ctrl-C, which the command also received, from `kill -INT`, which must be forwarded. Forwarding a Ctrl-C
+ * would be harmful, because many programs skip their cleanup on a second SIGINT. Node.js does not report a signal's
+ * sender, so this class runs a `cat` in our process group and checks whether the signal killed that `cat` too.
  */
 export class GroupSignalProbe {
   #cat = startCat();

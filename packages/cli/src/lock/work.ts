@@ -113,7 +113,10 @@ export class Work {
     this.#isOver = this.#members.length === 0 && !isHidden;
   }
 
-  /** Lists parents first. If a script's child were signalled before it, the script would run its next line. */
+  /**
+   * Returns the command and its descendants, parents first. Signals are sent in this order, because a script whose
+   * child died first would go on to run its next line.
+   */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
     const known = new Map([...this.#members, this.identity].map(({ pid, started }) => [pid, started]));

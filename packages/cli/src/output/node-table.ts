@@ -9,17 +9,16 @@ import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { Tls } from "../connect/tls.js";
 
-/** Hashing this many keys takes a node about half a second. Ten million keys take minutes. */
+/** The largest store that `quick` hashes. This many keys take about half a second, while ten million take minutes. */
 const QUICKLY_HASHED_KEYS = 20_000;
 
-/** The timeout for checking a node's cluster id, so that a slow node does not delay a command that needs only one. */
+/** The timeout for reading a node's cluster id. It is short, so one slow node cannot delay a command for long. */
 const WHICH_CLUSTER_MS = 1_000;
 
 export interface NodeRow {
   readonly name: string | null;
   readonly endpoint: string;
   readonly reachable: boolean;
-  /** The reason why the node is unreachable, or null. */
   readonly reason: string | null;
   readonly status: NodeStatus | null;
   /** Set if the node answered but denied access. */
@@ -125,7 +124,10 @@ export function requireAccess(
       throw new CliError(denial, EXIT.refused, withLoginHint(denial, reason ?? denial));
 }
 
-/** Throws MIXED_CLUSTERS if the nodes belong to several clusters, or WRONG_CLUSTER if any is not in `wanted`. */
+/**
+ * Throws WRONG_CLUSTER if a node is in a cluster other than `wanted`. If `wanted` is null, throws MIXED_CLUSTERS if the
+ * nodes belong to several clusters.
+ */
 export function requireOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
   const clusters = new Map<string, string[]>();
   for (const { endpoint, name, status } of rows) {

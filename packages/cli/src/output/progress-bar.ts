@@ -5,7 +5,6 @@ import type { Output } from "./output.js";
 const require = createRequire(import.meta.url);
 
 export interface ProgressBarOptions {
-  /** The smallest total for which a bar is shown. */
   readonly shownFrom: number;
   /** Returns the bar's template, in which {bar}, {percentage} and {value} are substituted. */
   readonly format: (total: number) => string;

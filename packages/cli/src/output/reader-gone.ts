@@ -17,7 +17,7 @@ export function endWithReader({ out }: Output): void {
   else if (kind.isFIFO()) watchPipe();
 }
 
-/** An empty write fails on a socket whose peer has closed. On a pipe it always succeeds. */
+/** Probes a socket with an empty write, which fails if the peer has closed. This does not work on a pipe. */
 function writeNothing(): void {
   if (process.stdout.writableLength === 0) process.stdout.write("");
 }

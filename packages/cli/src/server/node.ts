@@ -5,7 +5,7 @@ import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptio
 
 export * from "@raftkv/node";
 
-/** Adds etcd's API, unless `parts` has `lendTo`. In 0.2.0 that field disabled the API, and programs may rely on it. */
+/** Adds etcd's API, unless `parts` has `lendTo`. Programs written for 0.2.0 may set that field to disable the API. */
 function withProtocols(parts: NodeParts): NodeParts {
   return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
 }

@@ -89,7 +89,7 @@ interface Span {
 function spanOf(before: readonly NodeSample[], now: NodeSample): Span | null {
   const old = before.find(({ row }) => row.endpoint === now.row.endpoint);
   if (old === undefined || old.metrics === null || now.metrics === null) return null;
-  // A restarted process has reset its counters.
+  // A new pid means that the node restarted and reset its counters, so no rates can be computed.
   if (old.row.status?.pid !== now.row.status?.pid) return null;
   const seconds = (now.atMs - old.atMs) / 1_000;
   return seconds > 0 ? { before: old, now, seconds } : null;
@@ -120,7 +120,7 @@ function inMs(seconds: number | null): number | null {
   return seconds === null ? null : seconds * 1_000;
 }
 
-/** Returns each member's lag according to the leader, which also covers members that are down. */
+/** Returns each member's lag. It comes from the leader's metrics, so it is known even for members that are down. */
 function lagsOf(leader: NodeSample | undefined): ReadonlyMap<string, number> {
   const lags = new Map(leader?.metrics?.byLabel("raftkv_follower_lag_entries", "follower") ?? []);
   const name = leader?.row.name ?? null;
@@ -160,7 +160,6 @@ function nodeFigures(sample: NodeSample, span: Span | null, lags: ReadonlyMap<st
   };
 }
 
-/** Sums the known values, or returns null if none is known. */
 function sumOfKnown(parts: readonly (number | null)[]): number | null {
   const known = parts.filter((part) => part !== null);
   return known.length === 0 ? null : known.reduce((total, part) => total + part, 0);

@@ -15,7 +15,7 @@ import type { ComparePlan, Keys, OperationPlan, Relation, TxnPlan } from "./plan
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\" };
 const QUOTED = /"(?:[^"\\]|\\.)*"|'[^']*'/su.source;
-/** A bare word may contain a single quote, as in `it's`. A double quote is rejected, since it is probably unclosed. */
+/** An unquoted word. It may contain a single quote (`it's`), but no double quote, which is probably a typo. */
 const BARE = /[^\s"'][^\s"]*/u.source;
 const WORD = new RegExp(`${QUOTED}|${BARE}`, "gsu");
 const LINE = new RegExp(`^(?:(?:${QUOTED}|${BARE})(?:\\s+|$))*$`, "su");
@@ -123,7 +123,7 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
     const [spelled = "", ...rest] = word.split("=");
     const name = OTHER_NAMES[spelled] ?? spelled;
     const takesNumber = TAKES_NUMBER.has(name);
-    // `--prefix=false` must not be read as `--prefix`.
+    // A value on a boolean option is rejected, so that `--prefix=false` is not read as `--prefix`.
     if (!options.includes(name) || (rest.length > 0 && !takesNumber))
       throw badTxn(where, `${word} is not allowed here: ${usage}`);
     if (!takesNumber) flags.add(name);

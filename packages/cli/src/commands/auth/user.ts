@@ -41,7 +41,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   if (noPassword && file !== undefined)
     throw usageError("--no-password and --new-password-file cannot be used together");
   if (file !== undefined && unescapeText(file) === "-") dataInput(argv, context);
-  // People expect to be asked for their own password first.
+  // Prompt for the caller's own password before the new one, which is the order that people expect.
   await findLogin(argv, context);
   const password = noPassword ? null : await newPassword(context, user, file);
   await withAuth(context, argv, (auth, options) =>

@@ -49,7 +49,7 @@ async function sayServing(
   for (const line of steps) say(context, line);
 }
 
-/** This line is printed apart from the commands that the user can paste, because etcdctl may not be installed. */
+/** Returns an etcdctl example. It is not part of `nextSteps`, because etcdctl may not be installed. */
 function etcdctlLine(nodes: readonly { client: string; running: boolean }[], hasTls: boolean): string {
   const endpoints = nodes
     .filter(({ running }) => running)
@@ -158,7 +158,7 @@ async function startAndStay(
   // An interrupted start exits with an error, so that `cluster start --detach && …` does not continue.
   const cutOff = stop.exitCode();
   if (cutOff === null) {
-    // The cluster serves without the slow nodes, which join when they are ready.
+    // `late` names the nodes that are still starting. They are only reported, since the cluster serves without them.
     if (late !== null) tell(late);
     const ended = endedNodes(cluster);
     await sayServing(context, cluster, ended, options);

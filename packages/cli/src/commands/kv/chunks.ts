@@ -27,7 +27,6 @@ export function isIn({ start, end }: Span, key: Uint8Array): boolean {
   return Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
 }
 
-/** Returns the intersection of two spans, or null if it is empty. */
 function overlap(one: Span, other: Span): Span | null {
   const start = Buffer.compare(one.start, other.start) > 0 ? one.start : other.start;
   const end =

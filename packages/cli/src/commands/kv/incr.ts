@@ -29,7 +29,7 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
   const ttl = ttlOf(argv.ttl);
   const { revision, value } = await withClient(context, argv, (client, timeoutMs) =>
     client.increment(key, { by, ...ttl, timeoutMs }).catch((error: RaftKvError) => {
-      // A common cause is the newline from `echo 5 | raftkv kv put n -`, which is invisible in `kv get`.
+      // The hint is added because `echo 5 | raftkv kv put n -` stores a newline, which is invisible in `kv get`.
       if (error.code === "NOT_A_NUMBER")
         error.message += "; it must not contain a newline, a space or a leading zero";
       throw error;

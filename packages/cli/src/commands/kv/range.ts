@@ -29,7 +29,7 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
   readonly consistency: "linearizable" | "serializable";
 }
 
-/** A terminal gets one table per this many rows, since a table must be buffered to compute its column widths. */
+/** On a terminal a new table starts after this many rows, since a table is buffered to compute its column widths. */
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
 

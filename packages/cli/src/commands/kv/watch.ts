@@ -53,8 +53,9 @@ async function chunkTest(client: Client): Promise<(event: Event) => Promise<bool
     const name = streamOfKey(key);
     if (name === null) return false;
     if (kv !== null) return recordsOfKey(kv) !== null;
-    // A delete event has no value, so the previous value must be read. Trimming a stream deletes thousands of chunks in
-    // a row, so that is done only for the first of them.
+    // A delete event has no value, so the key's previous value is read instead. Trimming a stream deletes thousands of
+    // chunks in a row, so once one deleted key has proved to be a chunk, the next ones of that stream are assumed to
+    // be.
     if (Buffer.compare(name, lastStream) === 0) return true;
     const before = await client.get(key, { revision: revision - 1 }).catch(() => null);
     if (before !== null && recordsOfKey(before) === null) return false;

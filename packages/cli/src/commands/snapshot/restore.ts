@@ -113,7 +113,7 @@ function requireEmpty(directory: string, asked: string | undefined): void {
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: restore into a new --dir`, "NOT_EMPTY");
   }
-  // The cluster lock file is already there, and a new file system contains lost+found.
+  // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
   const found = existsSync(directory)
     ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
     : null;
@@ -176,8 +176,8 @@ function tell(
     });
     return;
   }
-  // With --control, print the hash of the keys and values, which the user can compare with `snapshot inspect`. The hash
-  // of the whole state would differ from that output, because a restore drops all sessions.
+  // `hash` covers the keys and values, and is set only with --control. The user can compare it with the output of
+  // `snapshot inspect`. `stateHash` is not printed: a restore drops all sessions, so that hash would not match.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);

@@ -84,7 +84,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   }
 }
 
-/** Rejects a snapshot of the wrong cluster, such as one that took over the ports of a stopped local cluster. */
+/** Rejects a snapshot from the wrong cluster, which may have taken over the ports of a stopped local cluster. */
 function requireWantedCluster(
   context: Context,
   { endpoints }: SaveArguments,
@@ -178,7 +178,9 @@ async function ask(
   });
 }
 
-/** Returns the reason for an error response. A denial is thrown instead, because every other node would repeat it. */
+/**
+ * Returns the reason for an error response. Throws if access was denied, because every other node would deny it too.
+ */
 async function refusal(response: IncomingMessage): Promise<string> {
   let body = "";
   try {

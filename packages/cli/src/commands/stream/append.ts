@@ -31,7 +31,7 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
 const TIMEOUT = "5s";
 /** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
 const NO_TIMEOUT_MS = 24 * 86_400_000;
-/** The client's session lets the cluster recognize a resent batch, so it must outlive a network outage (F3). */
+/** A one-hour session. The cluster needs the session to recognize a resent batch after a network outage (F3). */
 const LONG_SESSION = { sessionTtlMs: 3_600_000 };
 /** After a signal, the time allowed for flushing the pending lines, and again for closing the session. */
 const ENDING_MS = 1_000;
@@ -109,7 +109,8 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   };
   const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
     .catch((error: unknown) => {
-      // A cluster with a low --max-ttl-ms rejects the long session before any line is appended, so retrying is safe.
+      // A cluster with a low --max-ttl-ms rejects `LONG_SESSION`, so retry with the default session. That is safe,
+      // because the rejection comes before any line is appended.
       const isTooLong =
         error instanceof CliError &&
         error.code === "INVALID_ARGUMENT" &&

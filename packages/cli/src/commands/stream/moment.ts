@@ -21,11 +21,11 @@ function momentOf(text: string, nowMs: number): number {
   const agoMs = longDurationOf(text.replace(/^-| ago$/, ""));
   if (agoMs !== null) return nowMs - agoMs;
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
-  // A shorter number is ambiguous: it could be seconds, or a date without dashes.
+  // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
   const [, day, time = "00:00", zone = ""] = DATE.exec(text) ?? [];
   if (day === undefined) return Number.NaN;
-  // `Date` would silently turn February 30 into a day in March.
+  // The day is checked by a round trip, because `Date` would silently turn February 30 into a day in March.
   const noon = new Date(`${day}T12:00Z`);
   if (Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day)) return Number.NaN;
   const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}` : "Z";

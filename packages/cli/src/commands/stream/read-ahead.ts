@@ -8,7 +8,7 @@ import { recordLines } from "./record-lines.js";
 const ENDS_WITHIN_MS = 100;
 /** The maximum number of reads in the first batch. A pipe delivers up to 64 KiB per read. */
 const PIECES_MAX = 16;
-/** How far to read ahead in a pipe. Only by reaching its end can we tell that the producer has exited. */
+/** How far to read ahead in a pipe. It is large, since a producer's exit shows only once all its output is read. */
 const AHEAD_BYTES = 64 * 1024 * 1024;
 /** The approximate memory overhead of one buffered piece. */
 const PIECE_BYTES = 256;
@@ -18,7 +18,7 @@ type Lines = readonly Buffer[];
 export interface Ahead {
   /** The lines that were available immediately. */
   readonly first: Lines;
-  /** The remaining lines. It throws the same errors as `recordLines`. */
+  /** The remaining lines. The generator throws the same errors as `recordLines`. */
   readonly rest: AsyncGenerator<Lines, void, undefined>;
   /** Returns whether the input is a pipe or a terminal that is still open. */
   readonly isLive: () => boolean;

@@ -57,7 +57,7 @@ async function* withoutMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
       continue;
     }
     head = Buffer.concat([head, chunk]);
-    // Only a possible prefix of a mark is held back, so that a short first line is not delayed.
+    // Wait for more input only while `head` could still become a byte-order mark, so a short first line is not delayed.
     if (MARKS.some(({ bytes }) => bytes.length > head.length && startsWith(bytes, head))) continue;
     convert = converterFor(head);
     yield convert(head, false);
