@@ -289,7 +289,8 @@ export class Appender {
 
   async #settled(): Promise<void> {
     const isInside = this.#isInside;
-    // An append made outside a callback may be waiting for this callback to return, so waiting for it could deadlock.
+    // Inside a callback, `#waiters` are skipped. They may get room only after the callback has returned, so waiting for
+    // them here could deadlock.
     const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
     const reporting = this.#reporting === null || isInside ? [] : [this.#reporting];

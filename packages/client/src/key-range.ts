@@ -76,7 +76,7 @@ export function checkRangeFields(keys: Bytes | Range): void {
   if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
 
-/** Rejects `limit`, which a range deletion does not support. With only a warning, all keys would be deleted. */
+/** Rejects `limit`, which a range deletion does not support. Ignoring it would delete the whole range. */
 export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
   const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";

@@ -10,7 +10,9 @@ import type { RequestOptions } from "./options/options.js";
 import { noteLeaseOptions } from "./options/shared-ttl.js";
 import { closedError, unknownOutcome } from "./requests/outcome.js";
 
-/** This number is below the cluster's default limit on operations per request. */
+/**
+ * The maximum number of leases in one keep-alive. It is below the cluster's default limit on operations per request.
+ */
 const LEASES_IN_REQUEST_MAX = 512;
 
 /** Leases that become due within this window are renewed together. */
@@ -109,7 +111,7 @@ export class LeaseKeeper {
   #renew(leases: readonly Lease[]): void {
     const sentAt = performance.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
-    // The timeout is the longest time that any lease has left. After a failure, each lease's own timer retries.
+    // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
     const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.remainingMs))));
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),

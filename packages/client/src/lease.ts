@@ -35,7 +35,7 @@ export interface Granted {
 }
 
 const MARGIN_PERCENT = 10;
-/** Renewal starts after a third of the TTL, and a larger margin would leave too little time for the reply. */
+/** With a larger margin, the lease could count as lost before its renewal, sent at 1/3 of the TTL, is answered. */
 const MARGIN_PERCENT_MAX = 50;
 
 export function toMarginPercent(value: number | undefined): number {
@@ -151,7 +151,7 @@ export class Lease {
   }
 }
 
-/** Timers of 2^31 ms or more fire at once (J). */
+/** The longest delay that `setTimeout` supports. With a longer delay, the timer would fire at once (J). */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 function timer(ms: number, onFire: () => void): Timer {

@@ -66,7 +66,7 @@ export interface PutFields {
   readonly ttlSeconds?: number | undefined;
   /** Includes the key's previous entry in the result. */
   readonly previous?: boolean;
-  /** Allows a key that looks like the internal keys that hold a stream's records, if no such stream exists. */
+  /** Allows a key that has the form of a stream's internal keys, provided that the matching stream does not exist. */
   readonly anyKey?: boolean;
 }
 
@@ -205,8 +205,8 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   const { anyKey, lease, ttlSeconds } = fields;
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
-    // This only warns, for compatibility. In 0.1.0 `put` ignored ttlSeconds, so a program written for that version may
-    // pass one options object to both `lease` and `put`.
+    // This is a warning and not an error, for compatibility. In 0.1.0 `put` ignored ttlSeconds, so a program written
+    // for that version may pass one options object to both `lease` and `put`.
     warnOfOption("ttlSeconds is ignored for a key with a lease: give only one of them");
     ttlMs = 0;
   }
@@ -233,7 +233,7 @@ export function toIncrement<Fields extends IncrementFields>(
     throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is wanted`);
   }
   const ttlMs = isFields && given.ttlSeconds !== undefined ? toTtlMs(given.ttlSeconds) : 0;
-  // Adding 0 turns -0, which would be encoded as a float, into 0.
+  // `by + 0` turns -0 into 0, because -0 would be encoded as a float.
   return { kind: "increment", key: toBytes("key", key), by: by + 0, ttlMs };
 }
 

@@ -17,7 +17,6 @@ export interface TxnResult<K extends Bytes = Bytes> {
   readonly results: readonly OperationResult<K>[];
 }
 
-/** Resolves with a `TxnResult`. */
 type Commit = (transaction: Transaction, options: RequestOptions) => Promise<unknown>;
 
 /** An immutable transaction builder, whose methods return a new builder. `K` is the type of its keys. */

@@ -45,7 +45,9 @@ export class Auth {
     this.#namespace = namespace;
   }
 
-  /** Returns this client's user name, or null. A wrong password fails even while authentication is disabled. */
+  /**
+   * Returns this client's user name, or null. Fails if the password is wrong, even while authentication is disabled.
+   */
   async whoami(options: RequestOptions = NO_OPTIONS): Promise<string | null> {
     REQUEST_OPTIONS.check("auth.whoami", options);
     return this.#submit(WHOAMI_CALL, options) as Promise<string | null>;

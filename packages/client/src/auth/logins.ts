@@ -48,8 +48,8 @@ export class Logins {
   }
 
   /**
-   * The ticket that a new connection sends in its hello, or null if the last login was rejected. Using the hello avoids
-   * a separate login request, which would queue behind other clients' writes on a new leader.
+   * The ticket that a new connection sends in its hello message, or null if the last login was rejected. A ticket in
+   * the hello saves a separate login request, which would queue behind other clients' writes on a new leader.
    */
   get ticket(): string | null {
     return this.failure === null ? this.#ticket : null;

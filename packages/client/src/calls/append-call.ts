@@ -18,7 +18,6 @@ export interface AppendResult {
 
 export type AppendTarget = Pick<TxnAppend, "name" | "fence" | "matchSeq">;
 
-/** A call whose result is an `AppendResult`. */
 export interface RecordsCall extends Call {
   /** Returns the timestamp that was assigned to the part at `index`. */
   timestampOf(index: number, result: AppendResult): number;

@@ -3,7 +3,6 @@ import type { AuthChange, AuthQuery, KeyRange } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 
-/** The call resolves with the raw reply. */
 export function authChangeCall(change: AuthChange): Call {
   const range = rangeIn(change);
   return {

@@ -22,7 +22,7 @@ export interface Call {
   readonly isBulk?: boolean;
   /** Whether the call needs protocol version 3 or later. */
   readonly isOfVersion3?: boolean;
-  /** Returns the error that a node would answer with, or null. A call that has such an error is not sent. */
+  /** Returns an error if the call exceeds the cluster's limits, or null. A call with such an error is not sent. */
   fault(limits: Limits): RaftKvError | null;
   /** @param predecessor the write of the session that must be applied before this one, or 0. */
   toWire(id: number, deadlineMs: number, predecessor: number): WireRequest;

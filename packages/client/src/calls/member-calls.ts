@@ -24,7 +24,7 @@ abstract class MemberCall implements Call {
     return true;
   }
 
-  /** A change that is already in effect succeeds, so these calls are safe to resend. */
+  /** These calls are safe to resend, because requesting a change that is already in effect succeeds. */
   get isIdempotent(): boolean {
     return true;
   }

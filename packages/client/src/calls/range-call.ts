@@ -36,8 +36,10 @@ export class RangeCall implements Call {
   }
 
   /**
-   * A linearizable read at a fixed revision, such as a later page of a range, goes to the leader. The leader protects
-   * that revision from compaction between pages, which other nodes cannot do.
+   * A linearizable read of the latest revision (`revision` is 0) takes the "range" route, which shares such reads
+   * between the leader and a follower. A read at a fixed revision, such as a later page of a range, takes the
+   * "linearizable" route, which prefers the leader. Only the leader can protect that revision from compaction between
+   * pages.
    */
   get route(): Route {
     const { linearizable, revision } = this.#page;

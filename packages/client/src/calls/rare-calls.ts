@@ -37,7 +37,7 @@ class RareCall implements Call {
     this.#result = result;
   }
 
-  /** Only the leader serves leases, sessions and the catalog, even for reads. */
+  /** Reads take the "write" route too, because only the leader serves leases, sessions and the catalog. */
   get route(): Route {
     return "write";
   }

@@ -70,7 +70,7 @@ export function streamListCall(page: Parameters<typeof streamListRequest>[2]): C
   );
 }
 
-/** This call goes to the leader, because only the leader has the clock against which keys expire. */
+/** This read takes the "write" route to the leader, because only the leader has the clock by which keys expire. */
 export function expiryListCall(after: Uint8Array | null): Call {
   return new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => expiryListRequest(id, ms, after));
 }

@@ -68,7 +68,7 @@ class ReadTxnCall extends TxnCall {
     return false;
   }
 
-  /** In a session, a node would treat this transaction's id as the id of a write (F3), so it uses no session. */
+  /** The call uses no session, because a node treats every transaction in a session as a write (F3). */
   get isOutsideSessions(): boolean {
     return true;
   }
@@ -129,7 +129,7 @@ function operationFault(op: TxnOp, limits: Limits, depth: number): RaftKvError |
   }
 }
 
-/** Converts a branch's results. Each key is returned as a string or as bytes, as its operation gave it. */
+/** Converts a branch's results. Keys are returned as strings if the operation used strings, and otherwise as bytes. */
 function resultsOf(results: readonly TxnOpResult[], branch: Transaction["then"]): OperationResult[] {
   return results.map((result, i) => {
     const operation = branch[i];

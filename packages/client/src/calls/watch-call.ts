@@ -32,7 +32,7 @@ export class WatchCall implements Call {
     return Op.watch;
   }
 
-  /** A watch needs a node that can reach the leader, because an isolated node receives no new events. */
+  /** The "linearizable" route picks a node that can reach the leader. An isolated node would receive no new events. */
   get route(): Route {
     return "linearizable";
   }

@@ -5,12 +5,15 @@ import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 
-/** A standby takes over this long after the active copy dies. Taking over too early only runs a handler twice. */
+/**
+ * The TTL of the lease. A standby copy of the consumer takes over this long after the active copy dies. A short TTL is
+ * safe, because a premature takeover only makes the handler run twice.
+ */
 const TTL_SECONDS = 3;
 /** An idle consumer releases its lease after this time, which stops the keep-alives and speeds up a restart. */
 const IDLE_MS = 10_000;
 const REVOKE_MS = 1_000;
-/** The timeout of a lease grant. It is short because records wait for the grant, and the TTL is already running. */
+/** The timeout of a lease grant. It is short because a slow grant delays the records and uses up the lease's TTL. */
 const GRANT_MS = 1_500;
 /** After a failed grant, a copy works without a lease for this long before it asks again. */
 const UNCLAIMED_MS = 30_000;

@@ -35,8 +35,8 @@ const FIRST: Start = { by: "first", at: 0 };
 class RecordFailure extends Error {
   constructor(cause: unknown, { seq }: StreamRecord) {
     super(`the record ${seq} has failed`, { cause });
-    // The error is tagged with `recordSeq`. A primitive or frozen error cannot be tagged, so a warning names the
-    // record.
+    // Tag the error with `recordSeq`, so that the caller can see which record failed. If the error is a primitive or is
+    // frozen, it cannot be tagged, so the record is named in a warning instead.
     if (!(cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq)))
       process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
   }
@@ -192,7 +192,7 @@ export class Consumer {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
     if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
-    // The error does not say which record caused it, so the batch is shrunk until it holds only one record.
+    // The error does not say which record caused it, so each failure shrinks the batch, until one record is left.
     if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
     else if (isLost && this.#config.plan.follow)
       this.#outageWarning.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));

@@ -121,8 +121,9 @@ export class PositionKey {
     if (knowsRecord && stream.next < stored.next)
       return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
-    // The record before the position has been trimmed, so it cannot identify the stream. Either result is safe: the
-    // stream now starts at or after the position, so no record is skipped.
+    // The record before the position has been trimmed, so there is no way to check that this is the same stream. Both
+    // restarting and keeping the position are safe: the stream now starts at or after the position, so neither skips a
+    // record.
     if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
     if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#restart(stream, stored, record.timestampMs);
@@ -134,18 +135,18 @@ export class PositionKey {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
-    // The timestamps differ, so this is the same record only if an import changed its timestamp. That is ruled out in
-    // two cases:
+    // The timestamps differ, so this is the same record only if an import changed its timestamp. No import can have
+    // done so in these two cases:
     // - A consumer wrote the position (`isOriginal`). An import would have overwritten the position with a copy.
-    // - The record's timestamp is the later one. An import lowers timestamps if the target's clock is behind, but never
-    //   raises them.
+    // - The record's timestamp is later than the position's. An import may lower timestamps, but never raises them.
     if (isOriginal || isLater(record.timestampMs, stored)) return false;
     return digest !== null || this.#isImported(kv);
   }
 
   /**
-   * Guesses whether a position without a digest, as 0.2.0 writes it, was imported. An import either creates the key
-   * (version 1) or writes the same value again, which a 0.2.0 consumer never does.
+   * Guesses whether a position was imported, for positions that have no digest because release 0.2.0 wrote them. An
+   * import either creates the key, so that `kv.version` is 1, or overwrites the key with the same value. A 0.2.0
+   * consumer never writes the same value twice.
    */
   async #isImported(kv: KeyValue): Promise<boolean> {
     if (kv.version === 1) return true;
@@ -160,7 +161,10 @@ export class PositionKey {
     return false;
   }
 
-  /** Restarts at the first record. Warns of duplicates, unless `timestampMs` proves that the stream is a new one. */
+  /**
+   * Returns the position of the stream's first record. It warns that records may be handled again, unless `timestampMs`
+   * is later than the stored position's timestamp, which proves that the stream is a new one.
+   */
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {
       const why = `it does not recognise the record before its position ${stored.next}`;

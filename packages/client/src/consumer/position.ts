@@ -6,7 +6,7 @@ import type { KeyValue } from "../key-value.js";
 import { compare } from "../operations.js";
 import type { StreamRecord } from "../stream/records.js";
 
-/** The point where a consumer resumes. 0.2.0 uses only `next` and `timestampMs`, so their meaning must not change. */
+/** The point where a consumer resumes. `next` and `timestampMs` must keep their meaning: release 0.2.0 reads them. */
 export interface Position {
   /** The sequence number of the first unconsumed record. */
   readonly next: number;

@@ -14,7 +14,7 @@ const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 /** Flags that are off by default. Passing `false` to a call that lacks the flag is harmless, so it is tolerated. */
 const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
-/** Options that must be real booleans. A string such as "true" from an environment variable would have no effect. */
+/** Options that cause a warning unless they are booleans, because a string such as "true" would have no effect. */
 const BOOLEANS = [...SWITCHES, "anyKey", "wait", "sessions"];
 
 /** The size limit of `#ownFields`. Field names may come from a program's data, so their number is unbounded. */

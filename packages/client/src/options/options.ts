@@ -139,7 +139,8 @@ export type GivenConnectOptions = Omit<ConnectOptions, "endpoints"> & {
 };
 
 export function toSettings(options: GivenConnectOptions): Settings {
-  // For `connect()`, `connect("host:port")` and `connect([…])`, the error about endpoints below is more helpful.
+  // Skip the option check for `connect()`, `connect("host:port")` and `connect([…])`. For these mistakes,
+  // `toDialSettings` below throws a more helpful error about the endpoints.
   if (typeof options === "object" && options !== null && !Array.isArray(options))
     CONNECT_OPTIONS.check("connect", options);
   const given = options as GivenConnectOptions | null | undefined;

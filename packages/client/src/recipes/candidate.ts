@@ -25,7 +25,7 @@ export interface Candidacy {
   readonly timeoutMessage: string;
 }
 
-/** Waits to reach the head of a queue. It watches only its predecessor, so that a release wakes one waiter. */
+/** Waits to reach the head of a queue. Each candidate watches only its predecessor, so a release wakes one waiter. */
 class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
@@ -63,8 +63,8 @@ class Candidate {
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
   async tryNow(): Promise<QueueEntry | null> {
-    // Read the queue before joining it. A candidate that joined a busy queue only to leave again could make another
-    // `tryNow` fail after the holder had left.
+    // Read the queue before joining it. If this candidate joined a busy queue only to leave again, its entry could
+    // briefly outlast the holder's, and another client's `tryNow` would fail although the lock was free.
     const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
     if (entries.length > 0) return null;
     const entry = await this.#enqueue();
@@ -148,7 +148,7 @@ class Candidate {
   }
 }
 
-/** Retries until the lease is revoked or the client closes. The lease is not renewed, so it expires in any case. */
+/** Retries until the lease is revoked or the client closes. If that never succeeds, the lease simply expires. */
 async function revoke(lease: Lease, outageWarning: OutageWarning): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {

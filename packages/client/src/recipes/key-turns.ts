@@ -16,8 +16,9 @@ export interface Turn {
 }
 
 /**
- * The number of waiters that `inviteBehind` invites at one key. Each of them may invite as many again, so a queue of
- * transactions that write nothing drains quickly. If they do need to write, only a few have run in vain.
+ * The number of waiters that `inviteBehind` invites at one key. Each invited waiter that writes nothing invites as many
+ * again, so a queue of such transactions drains quickly. The number is small because an invited waiter that does need
+ * to write has run in vain.
  */
 const INVITED_PER_KEY = 2;
 

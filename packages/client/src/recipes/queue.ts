@@ -43,7 +43,7 @@ export class Queue {
     return `${this.prefix}${id.toString(16).padStart(LEASE_DIGITS, "0")}`;
   }
 
-  /** Excludes the entries of a queue named `name/other`, which share this queue's prefix. */
+  /** Returns whether a key under the prefix is an entry of this queue, and not of a queue named `name/other`. */
   isEntry(key: string): boolean {
     return ENTRY_SUFFIX.test(key.slice(this.prefix.length));
   }

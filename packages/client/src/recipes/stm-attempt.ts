@@ -56,7 +56,7 @@ export class Attempt implements Stm {
    * the snapshot advances to the current revision, provided that every key read so far is unchanged.
    */
   #snapshot: Promise<{ readonly revision: number }> | null = null;
-  /** The keys that were read. Each is copied to a string, because the caller may reuse its array before the commit. */
+  /** The entries that were read. Keys are copied to strings, because the caller may reuse a key's array. */
   readonly #reads = new Map<string, KeyValue | null>();
   /** Compares that replace the default "unchanged" check of a key, by key name. */
   readonly #reliedOn = new Map<string, readonly Compare[]>();
@@ -79,7 +79,7 @@ export class Attempt implements Stm {
       result = await body(this);
       if (this.#failure !== null) throw this.#failure;
     } catch (error) {
-      // The snapshot was compacted and a key has changed since, so the next run reads at a newer revision.
+      // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.
       if (isCompacted(this.#failure)) return null;
       throw error;
     } finally {
@@ -181,7 +181,7 @@ export class Attempt implements Stm {
     }
   }
 
-  /** Reads at the snapshot's revision. If that is compacted, the snapshot advances, so that a slow body can finish. */
+  /** Reads at the snapshot's revision. After a compaction the snapshot advances, so that a slow body can finish. */
   async #readLater(name: string, from: Promise<{ readonly revision: number }>): Promise<KeyValue | null> {
     for (let snapshot = from, renewals = 0; ; snapshot = this.#snapshot ?? from, renewals += 1) {
       const { revision } = await snapshot;

@@ -17,14 +17,17 @@ import type { AttemptBody } from "./stm-attempt.js";
 const READ_MS_MIN = 100;
 /** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
-/** A slow body loses its turn, but only after at least this long. */
+/** A transaction whose body is overdue loses its turn. A body may always run for this long before it is overdue. */
 const TURN_MS_MIN = 100;
 /** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
 /** Each conflict multiplies the maximum backoff by this factor, which quickly spreads out even 100 clients. */
 const PAUSE_GROWTH = 4;
 const PAUSE_RUNS_MAX = 64;
-/** A backoff is capped at `ms`, or at the time of `runs` runs if that is longer, so as not to outlast contention. */
+/**
+ * A backoff is capped so that it does not outlast the contention. The cap is `ms`, or `runs` times the duration of the
+ * last run if that is longer.
+ */
 const LONG_PAUSE = { ms: 1_000, runs: 8 };
 /** One backoff, or one run that holds a turn, may take at most this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
@@ -39,7 +42,6 @@ export interface StmContext {
   readonly turns: KeyTurns;
   /** The namespace prefix as Latin-1. It keeps equal keys of different namespaces apart in `turns`. */
   readonly prefix: string;
-  /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
   /** The `timeoutMs` of `connect`. */
   readonly requestTimeoutMs: number;
@@ -164,8 +166,8 @@ class RetryLoop {
 
   /** Backs off and waits for the turn. @throws {RaftKvError} TIMEOUT if there is no time for another run. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    // A run that was invited to start before its turn failed only because of this client's own transactions. Backoff is
-    // meant for conflicts with other clients, so the transaction just resumes waiting.
+    // An invited run starts before its turn, so if it fails, the cause is this client's own transactions. Backoff is
+    // meant for conflicts with other clients, so an invited transaction skips it and just resumes waiting.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
     else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
@@ -180,7 +182,7 @@ class RetryLoop {
   async #pause(): Promise<void> {
     if (this.#turn !== null) {
       this.#conflictsInTurn += 1;
-      // Other transactions may write these keys during the backoff.
+      // The turn is not urgent during the backoff, so that other transactions may write its keys in the meantime.
       this.#turn.isUrgent = false;
     }
     if (this.#conflictsInTurn >= CONFLICTS_IN_TURN_MAX) this.#leave();

@@ -31,8 +31,8 @@ export class Chain {
 
   /**
    * Records that a batch has settled, and returns the batches that the session may now report to the cluster as
-   * answered. The cluster applies a batch whose predecessor was reported as answered. A failed batch is therefore held
-   * back until all other batches have settled, so that its successors in flight are not applied.
+   * answered. The cluster assumes that a predecessor that was reported as answered has succeeded. Reporting a failed
+   * batch would thus let its successors in flight be applied, so it is held back until all batches have settled.
    */
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[] {
     this.#open -= 1;

@@ -93,7 +93,6 @@ export class Dispatcher implements SessionTransport {
     this.#queue.schedule();
   }
 
-  /** Fails all writes that are waiting for a session, because none can be opened. */
   sessionRefused(error: RaftKvError): void {
     for (const request of this.#queue.withoutSession()) this.#fail(request, error);
   }
@@ -145,8 +144,8 @@ export class Dispatcher implements SessionTransport {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
-      // A read gets a new id, because the retry may reach the same node, which would then answer both copies. If they
-      // shared an id, a resent watch could take the reply to the first copy for the reply to the second. It would then
+      // A read gets a new id, because the retry may reach the same node, which would then answer both copies. If the
+      // copies shared an id, a resent watch could mistake the first copy's reply for its own. The watch would then
       // assume the wrong start revision and miss events (F6).
       if (!request.call.isWrite) request.id = 0;
       this.#resend(request);
@@ -256,8 +255,9 @@ export class Dispatcher implements SessionTransport {
   #awaitPredecessor(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
-      // An earlier batch has failed, so this one fails too. Its outcome is unknown if the earlier batch may still be
-      // applied and a copy of this batch went unanswered, because that copy may then be applied as well.
+      // An earlier batch has failed, so this batch fails too. If the earlier batch's outcome is unknown, that batch may
+      // still be applied, and so may an unanswered copy of this batch. In that case this batch's outcome is unknown
+      // too.
       const isUnknown = request.hasLostReply && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);

@@ -7,7 +7,7 @@ const WARN_EVERY_MS = 60_000;
 
 type Loop = "a consumer" | "a follower of a stream" | "a watch" | "a lock or an election";
 
-/** The time of the last warning per owner and kind of loop, so that 100 failing watches cause one warning. */
+/** The time of the last warning for each owner and kind of loop. 100 failing watches thus cause only one warning. */
 const warnedAtMs = new WeakMap<object, Partial<Record<Loop, number>>>();
 
 /** Emits a process warning when a retry loop without a deadline has been failing for a while. */

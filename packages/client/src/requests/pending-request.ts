@@ -9,7 +9,7 @@ import { Timed } from "./timeouts.js";
 /**
  * The deadline that is sent to a node is earlier than the caller's, by 10% of the remaining time but at most by this
  * margin. A node that runs out of time replies OVERLOADED, which proves that nothing was applied. The margin lets that
- * reply arrive before the caller's timeout, at which the outcome would be unknown (C1).
+ * reply arrive before the caller's timeout. Without the reply, the outcome would be unknown (C1).
  */
 const REPLY_MARGIN_MS = 100;
 
@@ -59,7 +59,7 @@ export class PendingRequest extends Timed {
     this.reject = reject;
   }
 
-  /** Whether the write may have been applied if no further reply arrives. */
+  /** Whether the request is a write that was sent and not answered, so that it may have been applied. */
   get mayBeApplied(): boolean {
     return this.hasLostReply || (this.connection !== null && this.call.isWrite);
   }

@@ -36,23 +36,25 @@ export type RetryDecision =
   | { readonly kind: "later"; readonly delayMs: number };
 
 /**
- * Decides how to proceed after an error reply (C1). An error guarantees that the rejected copy of the request had no
- * effect, so even a write is safe to resend. After OUTCOME_UNKNOWN, only reads and session writes are retried.
+ * Decides how to proceed after an error reply (C1). Most errors guarantee that the rejected copy of the request had no
+ * effect, so even a write is safe to resend. The exception is OUTCOME_UNKNOWN, after which only reads and writes in a
+ * session are retried.
  */
 export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecision {
   const { isWrite, inSession } = state;
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
-      // These errors reroute the request. A serializable read may go to any node, so it is resent without delay. It
-      // needs a limit, or it would spin while no node can serve it.
+      // These errors reroute the request. Any node qualifies for a serializable read (`mayBeStale`), so rerouting
+      // resends it at once, and it would spin while no node can serve it. After REROUTES_MAX tries it backs off.
       return state.mayBeStale === true && state.refusals >= REROUTES_MAX
         ? later(reply, state)
         : { kind: "reroute" };
     case "OUTCOME_UNKNOWN":
       // A revision in the reply means that the write was applied, but its result was too large to be stored.
       if (isWrite && (!inSession || reply.revision !== null)) return { kind: "give up" };
-      // The request's deadline passed on the node. The node itself is still usable, so there is no need to reroute.
+      // The node reports this when the request's deadline passes there. The node is still usable, so retry later
+      // instead of rerouting.
       return later(reply, state);
     case "OUT_OF_ORDER":
     case "PREDECESSOR_FAILED":
@@ -60,13 +62,14 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
     case "SESSION_EXPIRED":
       if (!isWrite || !inSession) return { kind: "give up" };
       if (state.hasLostReply) return { kind: "unknown" };
-      // An appender's batch would lose its ordering in a new session.
+      // An appender's batch (`inChain`) fails instead of moving to a new session, where it would lose its ordering.
       return { kind: state.inChain ? "give up" : "new session" };
     case "UNAUTHENTICATED":
     case "PERMISSION_DENIED":
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
-      // A node makes these checks before it looks for duplicates, so an earlier copy may have been applied regardless.
+      // A node makes these checks before it looks for duplicates. The error therefore does not rule out that an earlier
+      // copy, whose reply was lost, has been applied.
       return { kind: state.hasLostReply ? "unknown" : "give up" };
     default:
       return reply.retryable ? later(reply, state) : { kind: "give up" };

@@ -24,7 +24,8 @@ export class SendPriority {
   #rankOf(request: PendingRequest): number {
     if (!request.call.isWrite) return 0;
     if (isSmall(request)) return this.#bulkGoesFirst ? 4 : 1;
-    // A request with an id is a retry. A retried batch must go before its appender's unsent batches.
+    // A request with an id is a retry, and ranks higher, because a retried batch must go before its appender's unsent
+    // batches.
     return request.id === 0 ? 3 : 2;
   }
 }

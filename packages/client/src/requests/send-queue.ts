@@ -156,13 +156,14 @@ export class SendQueue {
   #writable(route: Route): Connection | null {
     const connection = this.#finder.connectionFor(route);
     if (connection === null || connection.isWritable) return connection;
-    // The node is closing the connection, so new data would be lost silently. The unsent requests can go elsewhere.
+    // The node is closing the connection, so new data would be lost silently. Failing the connection now lets the
+    // unsent requests go to another node.
     connection.fail(new RaftKvError("UNAVAILABLE", "the node is closing the connection"));
     return null;
   }
 }
 
-/** A node before protocol version 3 would close the connection on a version 3 request, or ignore its new fields. */
+/** A node older than version 3 (`VERSION_OF_STREAMS`) would disconnect on a newer request, or ignore its new fields. */
 function isTooOld({ welcome }: Connection): boolean {
   return welcome !== null && welcome.version < VERSION_OF_STREAMS;
 }

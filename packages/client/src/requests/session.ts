@@ -28,7 +28,10 @@ export class Session {
     this.heardAt = heardAt;
   }
 
-  /** The header of outgoing frames. All writes with an id below `answeredBelow`, which never decreases, are done. */
+  /**
+   * The session header of outgoing frames. `answeredBelow` tells the cluster that all writes with lower ids have
+   * settled, and it never decreases.
+   */
   get header(): SessionPlace {
     return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
   }
@@ -43,7 +46,8 @@ export class Session {
   }
 
   /**
-   * Records activity as of the request's start, because the reply may arrive long after the cluster saw the request.
+   * Records that the cluster has answered a request in this session. The activity is dated to the request's start,
+   * because the reply may arrive long after the cluster saw the request.
    */
   heard({ dueAt, timeoutMs }: PendingRequest): void {
     this.heardAt = Math.max(this.heardAt, dueAt - timeoutMs);
@@ -95,7 +99,6 @@ export interface SessionTransport {
   ): PendingRequest;
   sessionOpened(): void;
   sessionRefused(error: RaftKvError): void;
-  /** Whether any write is waiting for a session. */
   readonly wantsSession: boolean;
 }
 
@@ -113,9 +116,9 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the session for new writes, or null if there is none or it may have expired, as after a long stall. A write
-   * must not risk an expired session: if the reply were lost, a retry could not find out whether the write had been
-   * applied, and it would fail with OUTCOME_UNKNOWN (C1).
+   * Returns the session for new writes. Returns null if there is no session, or if it may have expired, as after a long
+   * stall. Such a session is avoided because it cannot deduplicate: if a write's reply were lost, a retry could not
+   * find out whether the write had been applied, and would fail with OUTCOME_UNKNOWN (C1).
    */
   currentAt(now: number): Session | null {
     return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;
@@ -147,7 +150,6 @@ export class SessionKeeper {
     );
   }
 
-  /** Forgets a session that the cluster reported as expired. */
   lost(session: Session): void {
     if (this.#current !== session) return;
     this.#current = null;
@@ -170,7 +172,8 @@ export class SessionKeeper {
   #keepAlive(): void {
     const session = this.#current;
     if (session === null || performance.now() - session.heardAt < session.ttlMs / 8) return;
-    // The dispatcher records the reply and reports an expired session. After other errors, the next round retries.
+    // The outcome is ignored here, because the dispatcher itself records a reply and reports an expired session. After
+    // any other error, the next tick of the timer tries again.
     const ignore = (): void => {};
     this.#transport.start(sessionKeepAliveCall(), session, ignore, ignore);
   }

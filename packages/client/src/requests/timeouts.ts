@@ -100,7 +100,7 @@ export class Timeouts<T extends Timed> {
       else earliest = Math.min(earliest, first.dueAt);
     }
     if (earliest < Number.POSITIVE_INFINITY) this.#arm(earliest);
-    // If the timer fires late, several lists may be due at once.
+    // Sort by due time, because the items come from several lists if the timer fired late.
     due.sort((left, right) => left.dueAt - right.dueAt);
     // The callbacks come last, because they may add and remove items.
     for (const item of due) this.#onDue(item);

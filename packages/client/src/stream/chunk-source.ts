@@ -54,7 +54,7 @@ export class ChunkSource {
       const reply = (await this.#submit(
         streamInfoCall(this.name, this.plan.linearizable, seek),
       )) as StreamInfoReply;
-      // A serializable read may reach a node that lags behind the previous one.
+      // A serializable read may reach a node that lags behind the one that answered last. If so, ask again.
       if (reply.revision < this.#revision) {
         await this.pause();
         continue;
@@ -87,7 +87,8 @@ export class ChunkSource {
     while (ahead !== null) {
       const { entries, more, revision }: FoundPage = await ahead;
       const last = entries.at(-1);
-      // Chunks are immutable, so a chunk that is newer than the view belongs to a new stream.
+      // A page from an older revision than the view comes from a lagging node. A chunk that was modified after the view
+      // belongs to a recreated stream, because chunks are immutable.
       const matchesView = revision >= view.revision && entries.every((kv) => kv.modRevision <= view.revision);
       if (last === undefined || !matchesView) return;
       range = this.plan.isBackwards

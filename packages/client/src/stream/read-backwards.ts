@@ -17,7 +17,8 @@ export async function* backwardPages(
     if (to <= from) return;
     for await (const chunks of source.pages(view, view.chunk, to)) {
       const page: StreamRecord[] = [];
-      // Trimming only removes the oldest chunks, so the chunks of a page are contiguous.
+      // `to` can simply drop by the number of records, because a page has no gaps. Trimming removes only the oldest
+      // chunks.
       for (const kv of chunks)
         for (const record of recordsOf(seqOf(kv), kv.value).reverse())
           if (record.seq >= from && record.seq < to) page.push(record);

@@ -8,10 +8,13 @@ import type { Start } from "./read-plan.js";
 import { recordsOf } from "./records.js";
 import type { StreamRecord } from "./records.js";
 
-/** The polling interval for an empty stream. It has no keys, so a watch would not report its deletion. */
+/**
+ * How often a follower checks that an empty stream still exists. An empty stream has no keys, so a watch would not
+ * report its deletion.
+ */
 const EMPTY_POLL_MS = 5_000;
 
-/** A client's watches share their events, so each chunk is decoded once for all followers. */
+/** Caches decoded chunks. A client's watches share their event objects, so its followers decode a chunk only once. */
 const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
 
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
@@ -126,7 +129,10 @@ export class ForwardReader {
     }
   }
 
-  /** Adds the events' chunks to a page. Returns "deletion" if the newest chunk was deleted, and "gap" on a mismatch. */
+  /**
+   * Adds the events' chunks to a page. Returns "gap" if a chunk is not the expected one, and "deletion" if the newest
+   * chunk was deleted.
+   */
   #addEvents(page: StreamRecord[], transactions: readonly Transaction[]): "deletion" | "gap" | null {
     let isDeleted = false;
     for (const events of transactions) {

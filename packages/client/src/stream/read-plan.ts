@@ -87,7 +87,8 @@ export function toReadPlan(options: StreamReadOptions, timeoutMs: number): ReadP
     isBackwards,
     follow,
     skipTrimmed: toSwitch("skipTrimmed", options.skipTrimmed, false),
-    // Following is always linearizable: a lagging node could make a new stream look deleted, and watches need a leader.
+    // A read with `follow` is always linearizable, because a lagging node could make a new stream look deleted, and
+    // because its watch needs a leader anyway.
     linearizable: isLinearizable(options.consistency) || follow,
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, timeoutMs),
     signal: toSignal(options.signal),

@@ -25,7 +25,7 @@ export interface StreamRecordJson {
   readonly bodyBase64: string | null;
 }
 
-/** A record that was read from a stream. A client's followers share the object, so do not modify it. */
+/** A record that was read from a stream. A client's `follow` reads share the same object, so do not modify it. */
 export class StreamRecord {
   readonly seq: number;
   readonly timestampMs: number;
@@ -101,7 +101,7 @@ function toRecordBytes(record: NewRecord): StreamRecordBytes {
 }
 
 function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
-  // The entries of a Map or an array are not named properties, so they would be dropped silently.
+  // A Map or an array is rejected, because `Object.entries` would not find its headers.
   if (typeof headers !== "object" || headers === null || Symbol.iterator in headers)
     throw invalid('headers are an object of strings, as in { type: "paid" }');
   return Object.entries(headers).map(([name, value]) => {

@@ -13,7 +13,6 @@ export interface StreamContext {
   readonly namespace: Namespace | null;
   /** The `timeoutMs` of `connect`. */
   readonly timeoutMs: number;
-  /** Aborted when the client is closed. */
   readonly closed: AbortSignal;
   /** Returns the cluster's limits, or null before the first handshake. */
   readonly limits: () => Limits | null;

@@ -129,7 +129,7 @@ export class StreamWriter {
     } catch (error) {
       return Promise.reject(error);
     }
-    // If a whole batch is still unsent, the pipeline is full and the caller has to wait.
+    // A full batch stays unsent only if the pipeline is full. In that case the caller has to wait for room.
     if (!this.#unsent.fills(this.#batchMax)) return ACCEPTED;
     return new Promise<void>((resolve) => {
       ticket.accept = resolve;
@@ -175,7 +175,7 @@ export class StreamWriter {
     if (this.#isDue || this.#isScheduled || this.#linger !== null || this.#unsent.isEmpty) return;
     const due = (): void => this.#sendAll();
     if (this.#lingerMs > 0) {
-      // The timer must not keep the process alive after the client is closed (C4).
+      // Closing the client ends the linger early, so that the timer does not keep the process alive (C4).
       this.#linger = {
         timer: setTimeout(due, this.#lingerMs),
         forgetClient: whenAborted(this.#context.closed, due),

@@ -140,7 +140,10 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
-  /** Returns the address of the unconnected leader, `missing`, if it may be dialed, or else the least failing one. */
+  /**
+   * Picks the next address to dial. The leader's address (`missing`) comes first if it may be dialed now. After that
+   * comes the endpoint with the fewest failures.
+   */
   #nextToDial(missing: LeaderHint | null, now: number): string | null {
     if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
@@ -199,7 +202,6 @@ export class ConnectionPool {
     if (answers > 0) this.endpoints.succeeded(address);
   }
 
-  /** Sets the timer for the end of the next backoff. */
   #wakeUp(leader: Connection | null): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -228,7 +230,7 @@ export class ConnectionPool {
 
   /**
    * A node that rejects a request gets no requests until `askAgainAt`. This method ends the pauses that are over. Only
-   * the timer calls it, and the timer then wakes the waiting requests.
+   * the timer in `#wakeUp` calls it, so that the waiting requests are always woken when a pause ends.
    */
   #endPauses(): void {
     const now = performance.now();

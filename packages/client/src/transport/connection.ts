@@ -39,7 +39,10 @@ export class Connection {
   readonly inFlight = new ByNumber<PendingRequest>();
   /** The node's handshake reply, or null until it arrives. */
   welcome: Welcome | null = null;
-  /** After a rejection, requests that need a leader avoid this node until this `performance.now()` time, or 0. */
+  /**
+   * After the node rejects a request, requests that need a leader avoid the node until this `performance.now()` time.
+   * The value is 0 if there is no such pause.
+   */
   askAgainAt = 0;
   /** Whether this node has missed a leader change that another node reported. Such a node may never answer. */
   isSuperseded = false;
@@ -264,10 +267,11 @@ export class Connection {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
     const bytes = encodeRequests(frame, session === null ? null : session.header, expectedBytes);
-    // A closing socket accepts no data. The requester is notified shortly, when the connection goes down.
+    // A closing socket accepts no data, so the frame is dropped. The requester finds out shortly, when the connection
+    // goes down.
     if (socket.readyState !== WebSocket.OPEN) return;
     keepSocketsGoing();
-    // The WebSocket header and the payload go out in one write, where `ws` would use two.
+    // Write to the socket directly, so that the WebSocket header and the payload take one write. `ws` would use two.
     this.#stream?.write(withHead(bytes, true), () => {
       if (!this.#congested || this.#ended || socket.bufferedAmount >= maxBufferedBytes) return;
       this.#congested = false;

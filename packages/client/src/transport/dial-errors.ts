@@ -32,7 +32,10 @@ function inWords({ kind, why }: TlsFault): string {
   }
 }
 
-/** If every address of a host name fails, Node.js wraps the reasons in an AggregateError that has no message. */
+/**
+ * Returns an error's message. If every address of a host name fails, Node.js throws an AggregateError that has no
+ * message of its own, so the messages of the inner errors are used.
+ */
 function reasonOf(error: Error): string {
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: string };
   const inner = Array.isArray(errors) ? (errors as readonly Error[]).map(reasonOf) : [];
@@ -55,7 +58,8 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
   const { code } = error as NodeJS.ErrnoException;
   if (code !== "ECONNRESET" && code !== "EPIPE" && !isHangUp(error))
     return new RaftKvError("UNAVAILABLE", reasonOf(error), { cause: error });
-  // Node.js blames TLS for any disconnect during the handshake. A real TLS rejection would have carried a reason.
+  // Node.js blames TLS for any disconnect during the handshake, so its message is replaced. A real TLS rejection
+  // carries a reason, and was handled above.
   if (isSecure)
     return new HangUpError(
       `the node hung up (${code}): it may have too many clients, or be going down`,

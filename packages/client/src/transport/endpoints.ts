@@ -18,7 +18,6 @@ export interface Endpoint {
   readonly address: string;
   /** Whether the caller supplied the address. Otherwise it was discovered from a node. */
   readonly given: boolean;
-  /** The name of the node that was last seen at this address, or null. */
   nodeName: string | null;
   failures: number;
   /** The `performance.now()` time before which the address is not dialed again. */
@@ -85,7 +84,6 @@ export class Endpoints {
     this.get(address).failures = 0;
   }
 
-  /** Clears the backoff of an address whose node is known to be alive. */
   resetBackoff(address: string): void {
     const endpoint = this.get(address);
     endpoint.failures = 0;
@@ -128,10 +126,11 @@ export class Endpoints {
   }
 
   /**
-   * Returns whether the cluster is gone from every known address. Each endpoint that the caller gave must have answered
-   * as a node of another cluster, because an endpoint that is merely down may come back. For an address that was
-   * discovered from a node, any failure is enough, because the members that `force-new-cluster` drops never answer
-   * again.
+   * Returns whether the cluster is gone from every known address.
+   * - An endpoint that the caller gave must have answered as a node of another cluster. Being down is not enough,
+   *   because the endpoint may come back.
+   * - An address that was discovered from a node only has to have failed, because a member that `force-new-cluster`
+   *   has dropped never answers again.
    */
   areAllForeign(): boolean {
     return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isForeign(one)));

@@ -18,7 +18,10 @@ import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
 import { wantedWaitMs } from "../requests/retry.js";
 
-/** A follower that serves range reads for the leader (see `lessBusy`) is given up after this long without a reply. */
+/**
+ * A follower may serve range reads to relieve the leader (see `lessBusy`). If the follower sends no reply for this
+ * long, its reads move back to the leader.
+ */
 const HELPER_MS = 250;
 /** The backoff for a node that cannot serve right now, unless it specifies a delay itself. */
 const NODE_BACKOFF_MS = { first: 20, last: 400 };
@@ -166,7 +169,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   leaderChanged(connection: Connection, leader: LeaderHint | null): void {
     connection.isLeaderless = leader === null;
-    // Forget the leader only if it reports this itself. A follower that knows no leader may just be partitioned.
+    // Forget the leader only if the leader itself reports that there is none. A follower that knows of no leader may
+    // just be partitioned.
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
     this.#learn(leader, connection);
     this.#leaveLeaderless();
@@ -228,7 +232,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     for (const connection of this.#pool.all) {
       if (connection === leader || connection === source || !connection.isOpen) continue;
-      // A client with a single endpoint keeps reading from it, unless that node was the old leader and may be frozen.
+      // A client with a single endpoint (`home`) keeps reading from that node. The exception is when that node was the
+      // old leader (`before`), because it may be frozen.
       if (connection.address === this.#pool.home && connection !== before) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);
@@ -250,7 +255,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
   #leaderConnection(): Connection | null {
     const leader = this.#leader;
     if (leader === null) return null;
-    // The address takes precedence, because a removed member with the leader's name may still be connected.
+    // Match by address first and by name second, because a removed member with the leader's name may still be
+    // connected.
     return (
       this.#pool.firstOpen(({ address }) => address === leader.address) ??
       this.#pool.firstOpen((connection) => this.#isLeader(connection, leader) && connection.mayAsk)

@@ -46,7 +46,8 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
       reported = null;
     } catch (error) {
       const why = (error as Partial<Error> | null | undefined)?.message ?? String(error);
-      // No request fails because of this, so a warning is the only notice before the old certificates expire.
+      // Warn, because requests keep working with the old certificates, and the problem would otherwise go unnoticed
+      // until they expire.
       if (why !== reported)
         process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
           code: "RAFTKV_TLS_NOT_RENEWED",

@@ -1,6 +1,6 @@
 import { queueMicrotask } from "@raftkv/protocol/timers";
 
-/** Calls an application callback. If it throws, the error surfaces as an uncaught exception instead (J). */
+/** Calls an application callback. An error that it throws surfaces as an uncaught exception, not in the caller (J). */
 export function callListener(listener: () => void): void {
   try {
     listener();

@@ -11,8 +11,9 @@ export interface OutageListener {
 const CHECK_MS = 100;
 
 /**
- * Reports when no node has served a watch for `limitMs`, and again when service resumes. Checks are counted rather than
- * timed, so that a stall of this process is not mistaken for an outage. Returns a function that stops the checks.
+ * Reports when no node has served a watch for `limitMs`, and again when service resumes. The outage is measured by
+ * counting periodic checks and not by reading the clock, so that a stall of this process is not mistaken for an outage.
+ * Returns a function that stops the checks.
  */
 export function listenForOutages(
   { onConnected, onDisconnected }: OutageListener,

@@ -34,7 +34,6 @@ interface Registration {
   readonly stopListening: () => void;
 }
 
-/** Receives the lifecycle events of a watch. */
 export interface WatchOwner {
   readonly outages: OutageListener;
   /** Called each time a node registers the watch. */
@@ -85,7 +84,8 @@ export class WatchSet implements WatchRegistry {
       ),
     };
     this.#registrations.set(feed, watch);
-    // A closed client is an error here. Ending quietly would make a program that restarts its watch spin forever.
+    // A watch that is added to a closed client ends with an error. If it ended quietly, a program that restarts its
+    // watch would spin forever.
     if (this.#closed) this.end(feed, closedError());
     else this.#register(watch);
   }
