@@ -32,8 +32,8 @@ export interface BatchTarget {
 
 const NOTHING = Buffer.alloc(0);
 /**
- * `takeChanges` returns null after an entry that wrote more than this many changes ahead. The change listener then
- * reads them from the store a few at a time, so that the event loop is not blocked (C5).
+ * If an entry wrote more than this many changes in advance (see `writeAhead`), `takeChanges` returns null. The change
+ * listener then reads the changes from the store a few at a time, so that the event loop is not blocked (C5).
  */
 const NOTED_CHANGES_MAX = 4_096;
 

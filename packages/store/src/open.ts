@@ -45,7 +45,7 @@ export async function openAtCheckpoint(
     if (format < CHECKPOINT_FORMAT)
       checkpoint = await upgradeFormat({ directory, checkpoint, format, options, disk });
   }
-  // A received snapshot is kept. `settleSnapshot` later checks the log to decide whether to install it (S10).
+  // Keep the generation of a received snapshot. `settleSnapshot` later decides whether to install it (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
   const found = await generationsIn(directory, fileSystem);
   // A new store gets an unused generation number, because a power loss could bring the discarded files back.

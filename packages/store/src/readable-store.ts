@@ -231,8 +231,8 @@ export abstract class ReadableStore {
   }
 
   /**
-   * Lists the changes of whole revisions from `fromRevision` on. The limits never reduce the list to less than one
-   * revision. The caller continues at `nextRevision`.
+   * Lists the changes of whole revisions from `fromRevision` on. The first revision is listed in full even if it
+   * exceeds the limits. The caller continues at `nextRevision`.
    * @throws {CompactedError} `fromRevision` is below the compaction floor, or at it without `limit.fromFloor`.
    */
   async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {

@@ -186,9 +186,9 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Ends the batch from `beginBatch`, whose changes are already visible to readers. In `sync` mode, it resolves once
-   * the batch is synced. In `nosync` mode, it resolves once LevelDB's backlog is within `unwrittenBytesMax`. Only the
-   * state machine may call it (S6).
+   * Ends the batch from `beginBatch`, whose changes are already visible to readers. In `sync` mode, the call resolves
+   * once the batch is synced. In `nosync` mode, it resolves once LevelDB's backlog is within `unwrittenBytesMax`. Only
+   * the state machine may call this method (S6).
    */
   async applyMutationsRaft(batch: MutationBatch): Promise<void> {
     invariant(

@@ -97,7 +97,7 @@ class SealingBatch implements DatabaseBatch {
   put(key: Buffer, value: Buffer): void {
     const end = key.length + value.length;
     const bytes = end + CHECKSUM_BYTES <= SEALING.length ? SEALING : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
-    // One more call to `crc32` would cost more than copying the key, so key and value are joined first.
+    // Join the key and the value, because copying the key costs less than a second call to `crc32`.
     copyBytes(key, 0, key.length, bytes, 0);
     bytes.set(value, key.length);
     writeUint32(bytes, end, crc32(bytes.subarray(0, end)));
@@ -117,7 +117,7 @@ class SealingBatch implements DatabaseBatch {
   }
 }
 
-/** Returns an error that describes the record by its key. The key itself may be the corrupt part. */
+/** Returns an error that describes the record by its key. The description is wrong if the key itself is corrupt. */
 function damagedRecord(location: string, recordKey: Buffer, how: string, found: string): StoreCorruptError {
   const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
   if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))

@@ -19,7 +19,7 @@ export class CopiedChanges {
   readonly #last: number;
   #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
-  /** Takes the source's position. A missing revision counts as empty only above the compaction floor. */
+  /** Takes the source's position. Revisions up to `floor` may have been compacted, so they never count as empty. */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
     this.#reached = floor;
     this.#last = revision;
@@ -60,7 +60,10 @@ export class CopiedChanges {
     this.#held = null;
   }
 
-  /** Returns the empty revisions. Call it last. After a restore, `revision` may be above the source's revision. */
+  /**
+   * Returns the empty revisions up to `revision`. Call this method last. A restore may pass a revision above the
+   * source's revision, and the additional revisions then count as empty.
+   */
   emptyUpTo(revision: number): EmptyRevisions {
     this.#empty.add(this.#reached + 1, revision);
     this.#reached = revision;

@@ -39,7 +39,10 @@ export class EmptyRevisions {
     return span !== undefined && span[0] <= revision ? span[1] + 1 : revision;
   }
 
-  /** Returns the spans that reach `floor`, for a checkpoint. Older spans stay in memory for reads in progress. */
+  /**
+   * Returns the spans that end at or above `floor`, for a checkpoint. Older spans are left out of the result, but they
+   * stay in memory because reads in progress may need them.
+   */
   ofCheckpoint(floor: number): { readonly emptyRevisions?: readonly RevisionSpan[] } {
     const emptyRevisions = this.#spans.filter(([, last]) => last >= floor);
     return emptyRevisions.length === 0 ? {} : { emptyRevisions };

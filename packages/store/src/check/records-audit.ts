@@ -46,8 +46,8 @@ export class RecordsAudit {
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
-    // Every change needs its predecessor, except version 1 of a key. Its predecessor, if any, is a deletion, which may
-    // have been garbage-collected (S4).
+    // The key's previous change must exist, unless this change created the key (version 1). In that case any previous
+    // change is a deletion, which may have been garbage-collected (S4).
     if (version !== 1) this.#expectChange(key, previous);
   }
 

@@ -14,8 +14,10 @@ export interface FlushSource extends DurabilityTarget {
  * Writes the immutable memtable as a table of latest versions, and makes all earlier writes durable (S2).
  *
  * The change records must be durable before the table is written, because a rollback reads them to learn which keys to
- * restore (S1). The garbage collector may run concurrently. It never goes past the last checkpoint, and all versions in
- * this memtable are newer than that checkpoint.
+ * restore (S1).
+ *
+ * The garbage collector may safely run during the flush. It collects only up to the last checkpoint, and all versions
+ * in this memtable are newer than that checkpoint.
  */
 export async function flushMemtable(source: FlushSource): Promise<void> {
   const { memtables, latest, database, inlineValueBytesMax } = source;

@@ -46,7 +46,7 @@ export class Flusher {
           throw error;
         },
       );
-      // `onFailure` has already reported the error, and the caller may not await this promise.
+      // Prevent an unhandled rejection if the caller ignores this promise. `onFailure` already reports the error.
       this.#relief.catch(() => undefined);
     }
     return memtables.bytes > 2 * memtableBytesMax ? this.#relief : null;
@@ -58,7 +58,7 @@ export class Flusher {
 
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const { queue } = this.#source;
-    // Writing an entry may take several event-loop turns. A flush or checkpoint must not see half of it (S5).
+    // Wait while an entry is only partly queued, because a flush or checkpoint must not see half an entry (S5).
     while (queue.isOpen) await queue.handedOver();
     const begun = begin();
     if (begun === null) return null;

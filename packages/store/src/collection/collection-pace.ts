@@ -5,7 +5,7 @@ import { performance } from "../bytes/timers.js";
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;
 const REST_MS = 4;
-/** The minimum pause after a merge (a manual LevelDB compaction) is twice the merge's duration, capped at this. */
+/** After a merge (a manual LevelDB compaction), the minimum pause is twice the merge's duration or this, if less. */
 const MERGE_REST_MS = 1_000;
 /**
  * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice and merged

@@ -8,7 +8,7 @@ import { NotedPacks, isNote } from "../disk/pack-notes.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { changesIn, isMark, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 
-/** A window spans up to `removalsMax` × this many revisions. The larger it is, the more packs it can delete whole. */
+/** A window spans up to `removalsMax` × this many revisions. A larger window can delete more packs whole. */
 const REVISIONS_PER_REMOVAL = 256;
 const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
@@ -33,9 +33,8 @@ export interface WindowOptions {
   readonly collected: number;
   readonly next: Buffer | null;
   readonly to: number;
-  /** The compaction floor. Its deletions are kept until the floor rises, so that a watch can start there. */
+  /** The compaction floor. Deletions at exactly this revision are kept, so that a watch can start at the floor. */
   readonly floor: number;
-  /** The maximum number of removals per batch. */
   readonly removalsMax: number;
   readonly pace: CollectionPace;
   /** Returns true if the collector is stopping. Removals that were not yielded yet are then dropped. */
@@ -219,7 +218,8 @@ export class CollectionWindow {
         continue;
       }
       const pack = packs[looked++];
-      // If the pack is missing, an interrupted run removed it, after removing the versions that it replaced.
+      // A missing pack can be skipped. An interrupted run removed the pack, and that run had already removed the
+      // versions that the pack's changes replaced.
       if (pack !== undefined) this.#scanPack(pack, deletions);
     }
     this.#notedAt = to;
@@ -230,8 +230,8 @@ export class CollectionWindow {
   }
 
   /**
-   * Returns true if all versions that this pack replaces are in packs of this window. A note lists only revisions, not
-   * keys. That is enough to identify a packed change, because a packed revision has exactly one change.
+   * Returns true if all versions that this pack replaces are in packs of this window. The note alone then identifies
+   * those versions: it lists their revisions, and a packed revision has exactly one change.
    */
   #isWithin(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;

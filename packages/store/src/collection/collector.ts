@@ -172,7 +172,10 @@ export class Collector {
     return true;
   }
 
-  /** Returns the next range to merge, if any. Merges wait for open snapshots, which keep removed records on disk. */
+  /**
+   * Returns the next range to merge, or null. No merge starts while a LevelDB snapshot is open, because the snapshot
+   * would keep the removed records on disk.
+   */
   #nextMerge(): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
@@ -247,7 +250,10 @@ export class Collector {
     await queue.writeAside(batch, true);
   }
 
-  /** Writes the batch durably, so that a crash cannot lose it and keep a later batch. See `DeadChanges.removals`. */
+  /**
+   * Writes the batch durably. Otherwise a crash could lose this batch but keep a later one, which would break the order
+   * that `DeadChanges.removals` requires.
+   */
   async #remove(batch: DatabaseBatch): Promise<void> {
     await writeIsolated(this.#source, batch);
   }

@@ -18,7 +18,6 @@ export interface DeadChangesOptions {
   /** The first and last revision of the window. */
   readonly first: number;
   readonly last: number;
-  /** The maximum number of removals per batch. */
   readonly removalsMax: number;
   /** Returns true if the collector is stopping. Removals that were not yielded yet are then dropped. */
   readonly isStopped: () => boolean;

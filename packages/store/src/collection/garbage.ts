@@ -46,7 +46,10 @@ export class Garbage {
   #records = 0;
   #revisions = 0;
   #last = 0;
-  /** True if `takeDue` found nothing and no block has changed since. */
+  /**
+   * True if `takeDue` found nothing and no block has changed since. `takeDue` runs after every read of the store, so
+   * this flag saves it from searching the blocks each time.
+   */
   #isNothingDue = false;
 
   constructor({ tableBytes }: { readonly tableBytes: number }) {
@@ -99,7 +102,7 @@ export class Garbage {
     if (block !== undefined && block.dead < block.records) block.dead += 1;
   }
 
-  /** Returns the next range worth merging, or null, and counts it as merged. It runs after every read. */
+  /** Returns the next range worth merging and counts that range as merged. Returns null if there is none. */
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
@@ -131,7 +134,7 @@ export class Garbage {
       rest.bytes += block.bytes - deadBytes(block);
     }
     this.#blocks.splice(begin, end - begin);
-    // A merge frees at least half of each block, so one block replaces all of the merged blocks.
+    // Replace the merged blocks with one block for their live records. One is enough, as at least half were dead.
     this.#put(begin, rest);
     return { from, to, bytes, records };
   }

@@ -239,7 +239,6 @@ class Blocks {
     return first !== undefined && isPack(...first) ? first : null;
   }
 
-  /** The records of the current block other than its pack. */
   get records(): readonly Entry[] {
     return this.#read.slice(this.pack === null ? this.#at : this.#at + 1, this.#end);
   }

@@ -43,11 +43,11 @@ export interface Database extends Records {
   latest(options: LatestOptions): LatestRecords;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
-  /** An upper bound on the revisions of the durable `L` records, or null if it is unknown. */
+  /** An upper bound on the revisions of the durable `L` records, or null if no bound is known. */
   readonly latestRevision: number | null;
   /**
    * Flushes LevelDB's write buffer without blocking writes. The flushed records are durable once the directory is
-   * synced (S2). A write must follow, because LevelDB reports a flush error only on the next write.
+   * synced (S2). The caller must then make a write, because LevelDB reports a flush error only on the next write.
    */
   flushChanges(): Promise<void>;
   /** Makes the `L` records that were written in batches durable, including the directory entries of their tables. */
@@ -94,7 +94,10 @@ export interface LatestOptions extends Omit<IteratorOptions, "highWaterMarkBytes
 export interface LatestRecords {
   /** True if `current` is valid. Otherwise the caller must await `load` first. */
   readonly isLoaded: boolean;
-  /** The current record, which may be a removal, or null at the end. `advance` overwrites only `offsets`. */
+  /**
+   * The current record, which may be a removal, or null at the end. `advance` overwrites `offsets`, but leaves the
+   * contents of `bytes` intact.
+   */
   readonly current: { readonly bytes: Buffer; readonly offsets: Readonly<EntryOffsets> } | null;
   load(): Promise<void>;
   advance(): void;
@@ -124,8 +127,9 @@ export interface DatabaseOptions {
   /** Whether to compress tables with Snappy. */
   readonly compression: boolean;
   /**
-   * Controls when scans trigger a merge of all sorted tables. Each outdated entry that a scan skips, and each value
-   * that it fetches from the history, counts as one step. The merge starts at this many steps per table entry.
+   * Controls when scans trigger a merge of all sorted tables. A scan wastes one step for each outdated entry that it
+   * skips and for each value that it fetches from the history. The merge starts when the wasted steps reach this number
+   * times the number of entries in the tables.
    */
   readonly scanStepsPerEntry?: number;
 }

@@ -23,7 +23,10 @@ export async function writeIsolated(target: DurabilityTarget, batch: DatabaseBat
   await confirmLevelFlush(target);
 }
 
-/** LevelDB reports a failed flush only on the next write, so this function makes a write (S2). */
+/**
+ * Checks that LevelDB's flush succeeded, and syncs the directory. The check is a dummy write (`barrier`), because
+ * LevelDB reports a failed flush only on the next write (S2).
+ */
 async function confirmLevelFlush({ database, fileSystem, queue }: DurabilityTarget): Promise<void> {
   await queue.barrier();
   await fileSystem.syncDirectory(database.location);

@@ -25,9 +25,9 @@ export const UNNOTED = -1;
  * changes of eight revisions.) Without the notes, the garbage collector would have to read the whole history, which
  * takes half as much CPU time as writing the history.
  *
- * The notes of a run form one LevelDB record. Its key is the key that a change to the empty key would have at the run's
- * second revision. That revision is stored in a pack, so no real change uses this key. Giving notes their own key
- * prefix would make LevelDB's tables overlap, which causes compactions.
+ * The notes of a run form one LevelDB record, which is stored among the changes. (A separate key prefix would make
+ * LevelDB's tables overlap, which causes compactions.) The record's key is `changeKey(first + 1, NO_KEY)`, where
+ * `first` is the run's first revision. No real change uses this key, because revision `first + 1` is inside a pack.
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
@@ -74,7 +74,6 @@ export function isNote(key: Buffer, record: Buffer): boolean {
   return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === NOTED;
 }
 
-/** Decodes a notes record, which describes consecutive packs. */
 export class NotedPacks {
   readonly #note: Buffer;
   readonly first: number;

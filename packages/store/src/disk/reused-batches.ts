@@ -7,8 +7,9 @@ const SPARES_MAX = 4;
 const SPARE_BYTES_MAX = 1024 * 1024;
 
 /**
- * The private API of a classic-level chained batch, as documented by abstract-level. The public API cannot reuse a
- * batch, and a used batch keeps its native memory until V8 happens to collect the small wrapper object.
+ * The private API of a classic-level chained batch, as documented by abstract-level. The store needs it to reuse
+ * batches, which the public API does not allow. Without reuse, each written batch would keep its native memory until V8
+ * happens to collect the batch's small wrapper object.
  */
 export interface NativeBatch {
   /** Detaches the batch from the database, which otherwise keeps a reference to it. */

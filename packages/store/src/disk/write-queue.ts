@@ -173,8 +173,8 @@ export class WriteQueue {
   }
 
   /**
-   * Performs a synced write after all queued entries, so that LevelDB reports any pending error. If no changes are
-   * queued, the write deletes a nonexistent record.
+   * Performs a synced write after all queued entries, so that LevelDB reports any pending error. The batch must not be
+   * empty, so if no changes are queued, it deletes a nonexistent record.
    */
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();

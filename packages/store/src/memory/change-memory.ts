@@ -39,7 +39,6 @@ export class ChangeMemory {
   #isLent = false;
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
-  /** The location of the last appended change, and the number of its slab. */
   readonly last = new ChangeRef();
   lastSlab = 0;
 

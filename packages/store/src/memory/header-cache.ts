@@ -16,8 +16,9 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * The number of cells per hash bucket. A full bucket evicts an entry, and every cache miss must then search the
- * memtables until the next flush. With 16 cells, fewer than 1 in 10,000 keys cause an eviction (with 8, 1 in 200).
+ * The number of cells per hash bucket. A full bucket evicts an entry. Evictions are costly, because after one, every
+ * cache miss must search the memtables until the next flush. With 16 cells, fewer than 1 in 10,000 keys cause an
+ * eviction. With 8 cells, 1 in 200 would.
  */
 const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
@@ -29,7 +30,7 @@ const BYTES_PER_CELL = 32;
 export const RING_SHARE = 1 - (CELL_WORDS * WORD_BYTES) / BYTES_PER_CELL;
 /** `dropDeletions` scans the table only once deletions fill this share of the ring. */
 const DELETIONS_SHARE = 1 / 4;
-/** A 32-bit position counts the bytes appended to the ring. It must not overflow within two laps of the ring. */
+/** Positions in the ring are 32-bit byte counters. This limit keeps two full laps of the ring within their range. */
 export const CACHE_BYTES_MAX = 2 ** 30;
 /** `HeaderIndex` uses the low bits of a hash to choose the cache, so the bucket is chosen by the higher bits. */
 const BUCKET_BITS_FROM = 9;
@@ -57,9 +58,11 @@ export class HeaderCache {
   readonly #ring: Buffer;
   readonly #words: Uint32Array;
   /**
-   * The hash table. A cell holds a key's hash and its entry's position with the `TAKEN` bit set, or 0 if it is free. A
-   * position is the number of bytes appended to the ring before the entry, modulo 2^32. Each time the ring wraps, the
-   * cells of overwritten entries are freed, so that an overflow cannot make them look valid again.
+   * The hash table. A cell holds a key's hash and its entry's position with the `TAKEN` bit set. A free cell has
+   * position 0. A position is the number of bytes appended to the ring before the entry, modulo 2^32.
+   *
+   * Because positions repeat every 2^32 bytes, the cell of an overwritten entry could eventually look valid again. Such
+   * cells are therefore freed each time the ring wraps.
    */
   readonly #cells: Uint32Array;
   readonly #buckets: number;
@@ -113,7 +116,7 @@ export class HeaderCache {
     return this.#head < 2 * ringBytes && this.#head + bytesOf(entry) >= 2 * ringBytes;
   }
 
-  /** The total size of all entries in the hash table. Overwritten ones count until the next `dropDeletions`. */
+  /** The total size of all entries in the hash table. Overwritten entries count until the next `dropDeletions`. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
@@ -356,7 +359,6 @@ export class HeaderCache {
     return at < 0 ? at + this.#ring.length : at;
   }
 
-  /** The size of the entry at `at`, with its spare room. */
   #entryBytes(at: number): number {
     return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOWER);
   }
@@ -372,7 +374,8 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // After the first wrap, new entries overwrite old ones. Assume that a lost entry was as new as `newest`.
+    // After the first wrap, new entries overwrite old ones. The revisions of the overwritten entries are not read, so
+    // assume the worst case, `newest`.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }

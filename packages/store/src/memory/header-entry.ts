@@ -38,7 +38,6 @@ export class Entry {
   slot = 0;
 }
 
-/** Returns the size of the entry in the cache, with its spare room. */
 export function bytesOf({ keyFrom, headerTo }: Entry): number {
   return PREFIX_BYTES + Math.ceil((headerTo - keyFrom + SPARE_BYTES) / WORD_BYTES) * WORD_BYTES;
 }

@@ -9,7 +9,7 @@ import type { Version } from "../record/version.js";
 
 /** Many partitions keep each one quick to rebuild. With 10 million keys, a rebuild takes about 2 ms (C5). */
 const PARTS_MAX = 512;
-/** An index with a small limit has fewer partitions, so that each can grow to this size. */
+/** If the index has a small memory limit, it uses fewer partitions, so that each can still grow to this size. */
 const PART_BYTES_MIN = 16 * 1024;
 /** The initial size of a partition. An empty index takes 1 MiB, which holds about 5,000 keys without growing. */
 const PART_BYTES_FIRST = 2 * 1024;
@@ -19,7 +19,10 @@ const ROUNDING_BYTES = 256;
 const GROWTH = 1.5;
 /** The growth factor below PART_BYTES_MIN. At such sizes, frequent reallocation costs more than unused space. */
 const SMALL_GROWTH = 3;
-/** The number of replaced partitions kept for reuse, one per size. Partitions grow in step, so few sizes occur. */
+/**
+ * The maximum number of replaced partitions kept for reuse, one per size. A few are enough, because all partitions grow
+ * through the same sizes at about the same time.
+ */
 const SPARES_MAX = 3;
 
 /**
@@ -85,7 +88,7 @@ export class HeaderIndex {
     return part.find(source, from, to, hash);
   }
 
-  /** After a miss, the key is known to have no version above this revision. Newer versions were never evicted. */
+  /** After a miss, the key has no version above this revision, because such a version would still be in the index. */
   get lostRevision(): number {
     return this.#part.lostRevision;
   }

@@ -5,19 +5,24 @@ import { copyBytes } from "../tables/entries.js";
 /** The numbers stored per entry. See `KeyValueList.numbers`. */
 const NUMBERS = 8;
 const LEASE_AT = 7;
-/** The value offset of an entry that has no value yet. */
 const NO_VALUE = -1;
 const ENTRIES_MIN = 1;
-/** Below this length, the list grows 32-fold at a time, as an allocation costs as much as adding ten entries. */
+/**
+ * A list with fewer entries than this grows 32-fold at a time, because one allocation costs as much as adding ten
+ * entries.
+ */
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
 /**
  * A read buffer holds blocks read from a table. An entry that points into a read buffer keeps the whole buffer alive.
- * The list may keep this many bytes alive, however few of them its entries use.
+ * The list may always keep this many bytes of read buffers alive, even if its entries use only a small part of them.
  */
 const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
-/** Values above this size are not copied. They fill at least 1/8 of their buffer, so keeping it wastes little. */
+/**
+ * Values above this size are not copied. Such a value fills at least 1/8 of its buffer, so keeping the buffer alive
+ * wastes little memory.
+ */
 const COPIED_BYTES_MAX = 1_024;
 
 export interface KeyMetadata {
@@ -51,7 +56,7 @@ export class KeyValueList {
   /** Small keys and values are copied here, so that they do not keep large read buffers alive (C7). */
   #copies = Buffer.alloc(0);
   #copied = 0;
-  /** The current read buffer, the total size of the read buffers kept alive, and the bytes of them that entries use. */
+  /** The current read buffer, the total size of all retained read buffers, and how much of that total is in use. */
   #read: Buffer | null = null;
   #readBytes = 0;
   #usedBytes = 0;

@@ -93,7 +93,6 @@ export class LatestScan {
   #left = 0;
   /** The scan checks the clock when `#left` falls to this value. */
   #checkClockAt = 0;
-  /** The total time that the scan spent waiting in `scanTurn`. */
   waitedMs = 0;
   #hasEnded = false;
 

@@ -187,7 +187,8 @@ export class LatestVersions {
 
   /**
    * Frees the memory of deleted keys and overwritten values after a flush (S15). `flushedBytes` is the size of the
-   * flushed memtable. Twice that much memory is kept in addition, because a busy store would soon allocate it again.
+   * flushed memtable. The value cache keeps an extra `2 * flushedBytes`, because a busy store would soon allocate that
+   * memory again.
    */
   async shrink(flushedBytes: number): Promise<void> {
     const steps = this.#index.shrink(this.#memtables.flushedRevision);
@@ -201,7 +202,7 @@ export class LatestVersions {
 
   /**
    * Keeps a key's latest version in memory until `release`, so that applying the next log entry does not read the disk.
-   * Only that entry can change the key in the meantime, and lookups find its changes before the held version.
+   * If that entry changes the key, the held version does no harm, because lookups prefer the entry's change to it.
    */
   hold(version: Version): void {
     this.#expectUpTo(version, this.#memtables.newest);
@@ -326,7 +327,10 @@ function keyOf({ keySource, keyFrom, keyTo }: PlacedPut): Buffer {
   return key;
 }
 
-/** Checks only for the zero byte before the digits. A false positive merely costs an extra search. */
+/**
+ * Returns true if the key looks numbered. Only the zero byte is checked, not the digits, because a false positive
+ * merely costs an extra search.
+ */
 function isNumbered(source: Uint8Array, from: number, to: number): boolean {
   return to - from > NUMBER_BYTES && source[to - NUMBER_BYTES] === 0;
 }

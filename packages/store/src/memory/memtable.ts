@@ -141,7 +141,6 @@ export class Memtables {
     this.#activeFrom = this.#newest;
   }
 
-  /** The memtable that is being flushed. It stays until `dropImmutable`. */
   get immutable(): Memtable {
     invariant(this.#immutable !== null, "a memtable is made immutable before it is flushed");
     return this.#immutable;
@@ -166,7 +165,7 @@ export class Memtables {
     yield* this.#active.changes.since(revision);
   }
 
-  /** Returns the version that a key got at `revision`; null if it is not in memory. */
+  /** Returns the version that a key got at `revision`, or null if that version is not in memory. */
   change(key: Buffer, revision: number): Version | null {
     const memtable = revision > this.#activeFrom ? this.#active : this.#immutable;
     return memtable?.changes.find(key, revision) ?? null;

@@ -2,7 +2,6 @@ import { MutableKeyRef } from "./key-list.js";
 import type { KeyList } from "./key-list.js";
 import { compareKeys } from "../tables/key-order.js";
 
-/** The number of keys that are prefetched at a time. */
 const AHEAD = 16;
 
 /** The part [from, to) of a run. A run is an array of slots (indexes into a `KeyList`), sorted by their keys. */

@@ -20,7 +20,6 @@ const MORE = WINDOW_BYTES + 1;
 const INDEX_BITS = 21;
 const LENGTH_BITS = 3;
 const INDEX_MASK = 2 ** INDEX_BITS - 1;
-/** Parts with fewer keys than this use insertion sort. */
 const INSERTION_SORT_BELOW = 24;
 const LOWER = endianness() === "LE" ? 0 : 1;
 const UPPER = 1 - LOWER;

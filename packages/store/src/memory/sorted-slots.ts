@@ -5,8 +5,8 @@ import { compareKeys, sharedBytes } from "../tables/key-order.js";
 
 const SLOTS_MIN = 1_024;
 /**
- * New keys are sorted once they reach this count or this total size, so that a sort takes only 1 to 2 ms (C5). Frequent
- * sorts also keep the sort code optimized by V8. Sorting 100,000 keys at once would take 30 to 170 ms.
+ * New keys are sorted once they reach this count or this total size, so that a sort takes only 1 to 2 ms (C5). Sorting
+ * 100,000 keys at once would take 30 to 170 ms. Sorting often also makes V8 keep the sort code optimized.
  */
 const RUN_SLOTS_MAX = 8 * 1024;
 const RUN_KEY_BYTES_MAX = 1024 * 1024;
@@ -140,7 +140,7 @@ export class SortedSlots {
     this.#runs.push(last);
   }
 
-  /** Keys often arrive in order, for example when a range is deleted. */
+  /** Returns true if the run needs no sorting. That is common, for example when a range of keys is deleted. */
   #isAscending(run: Uint32Array): boolean {
     for (let i = 1; i < run.length; i++) if (this.#compare(run[i - 1] ?? 0, run[i] ?? 0) > 0) return false;
     return true;

@@ -27,9 +27,10 @@ export interface SlabPosition {
  * Caches values in append-only buffers, called slabs. When the cache is full, the oldest slab is evicted as a whole. To
  * keep popular values cached, readers copy a value to a newer slab when its slab gets old (see `isOld`).
  *
- * Values from writes and values read from disk fill separate slabs. A memtable keeps the slabs of its changes alive,
- * and with shared slabs it would also keep the read values alive. An unreferenced slab is reused, unless a caller was
- * given a view of it.
+ * Written values and values read from disk fill separate slabs. A memtable keeps the slabs of its changes alive, so
+ * mixing the two kinds would make the memtable keep values from disk alive too.
+ *
+ * An unreferenced slab is reused, unless a caller was given a view of it.
  */
 export class ValueSlabs {
   readonly #bytesMax: number;

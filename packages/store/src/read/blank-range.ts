@@ -8,7 +8,8 @@ import { isTimeLeft, scanTurn } from "./scan-turns.js";
  * as records too. The check can therefore stop at the first entry, and reads at most one block per table.
  */
 export async function isBlank({ database, memtables }: ScanSource, range: KeyRange): Promise<boolean> {
-  // One log entry may call this function a thousand times without disk I/O, so it must yield explicitly (C5).
+  // Yield when the time slice is used up (C5). One log entry may call this function a thousand times, and without disk
+  // I/O none of those calls would otherwise yield to the event loop.
   if (!isTimeLeft()) await scanTurn(true);
   if (memtables.scan(range, "ascending").head() !== null) return false;
   const records = database.latest({ ...latestIn(range), reverse: false, isLong: false });

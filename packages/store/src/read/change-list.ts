@@ -18,7 +18,7 @@ export interface ChangesLimit {
   readonly maxChanges: number;
   /** The limit on the total size of keys and values. */
   readonly maxBytes: number;
-  /** Allows the list to start at the compaction floor, as etcd's watches do. By default it must start above it. */
+  /** Allows the list to start at the compaction floor, as etcd's watches do. The default requires a later start. */
   readonly fromFloor?: boolean;
 }
 

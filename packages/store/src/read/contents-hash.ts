@@ -23,7 +23,10 @@ export type Pace = (tookMs: number) => Promise<void>;
 
 const TWO_POW_32 = 2 ** 32;
 
-/** The keys from `start` on, until `keysMax` keys or `bytesMax` bytes (with values) are reached. At least one key. */
+/**
+ * A run of keys that begins at `start`. It ends once it has `keysMax` keys, or once its keys and values total
+ * `bytesMax` bytes.
+ */
 export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;

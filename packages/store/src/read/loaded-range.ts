@@ -63,7 +63,7 @@ export async function loadLease(
   const attached = new Map<string, Version>();
   const add = (key: Buffer): void => {
     const version = latest.get(key);
-    // The index record may be stale. The key may have been detached, or LevelDB may have revived a deleted record.
+    // Skip a stale index record. The key may have been detached, or LevelDB may have revived a deleted record.
     if (version?.lease !== lease) return;
     latest.hold(version);
     attached.set(version.key, version);

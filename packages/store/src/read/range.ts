@@ -97,7 +97,7 @@ class RangeReader {
   readonly #skips: { left: number } | null;
   /**
    * The number of keys per group. A group may include keys that `maxBytes` later cuts from the result. Such keys must
-   * not reach `onFound` or count against `skips` (F1), so with either of those the group size is 1.
+   * not reach `onFound` or count against `skips` (F1), so the group size is 1 if `onFound` or `skips` is set.
    */
   readonly #aheadMax: number;
   /** The number of entries whose values have been fetched, and the total size of those entries. */
@@ -145,8 +145,8 @@ class RangeReader {
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // Normally the group fills up before `maxBytes` is checked. For an older version, the check happens at once,
-    // because its value has just been read from the history and may be large.
+    // Wait for a full group before checking `maxBytes`. If `older` is set, check at once instead, because its value has
+    // just been read from the history and may be large.
     if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);

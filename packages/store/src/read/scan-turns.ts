@@ -45,8 +45,9 @@ function serve(): void {
 }
 
 /**
- * Wakes the waiting scans one at a time while time is left. A woken scan runs its step in microtasks, and a `nextTick`
- * callback queued from a microtask runs after all of them. The next scan is woken from that callback.
+ * Wakes the waiting scans one at a time while time is left. A woken scan runs its step in microtasks, and the clock
+ * must be checked after that step. The check therefore runs in a `nextTick` callback queued from a microtask, which
+ * Node.js calls only after all microtasks have finished.
  */
 function wakeNext(): void {
   const first = waiting.shift();

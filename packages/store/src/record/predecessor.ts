@@ -128,9 +128,13 @@ export class Predecessor {
 
   /**
    * Returns the number of bases that the next version must store. A base is the revision that the key had at a
-   * checkpoint, and a rollback restores it. There is one base for each checkpoint that a crash could roll back to.
-   * Every version stores its own bases, because a crash may lose any other version written since the checkpoint (S1). A
-   * base is omitted if it equals the version's `previous` field.
+   * checkpoint, and a rollback restores the key to that revision.
+   *
+   * A version needs one base for each checkpoint that a crash could roll back to. It cannot rely on the bases of
+   * earlier versions, because a crash may lose any version written since the checkpoint (S1).
+   *
+   * If the key has not changed since a checkpoint, the base for that checkpoint is omitted, because it equals the next
+   * version's `previous` field.
    */
   #basesFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;

@@ -23,8 +23,8 @@ export interface RecordRange {
 
 const MARKED = 0x82;
 /**
- * A placeholder value for records whose key says everything. It is not empty, because classic-level 3.0 leaks 32 bytes
- * for each empty value. Stores written by earlier releases use an empty value instead.
+ * A placeholder value for records that need only a key. The value is one byte rather than empty, because classic-level
+ * 3.0 leaks 32 bytes for each empty value. Stores written by earlier releases still contain empty placeholders.
  */
 export const MARK = Buffer.from([MARKED]);
 
@@ -34,8 +34,8 @@ export function isMark(record: Buffer): boolean {
 }
 
 /**
- * A dummy key. LevelDB reports a failed flush only on the next write, so this key is written after a flush (S2). It may
- * be used only while nothing else writes to the database.
+ * A dummy key. LevelDB reports a failed flush only on the next write, so this key is written after a flush (S2). Use
+ * this key only while nothing else writes to the database.
  */
 export const BARRIER_KEY = Buffer.from([BARRIER]);
 

@@ -66,7 +66,10 @@ export function markValueElsewhere(target: Buffer, offset: number): void {
   target[offset] = (target[offset] ?? 0) | VALUE_ELSEWHERE;
 }
 
-/** Adds a change to the batch with the `FOLLOWED` flag set. The batch makes a copy, so `record` ends up unchanged. */
+/**
+ * Adds a change to the batch with the `FOLLOWED` flag set. The flag is set in `record` only temporarily, which is safe
+ * because `put` copies the record.
+ */
 export function putFollowed(
   batch: { put(key: Buffer, value: Buffer): unknown },
   key: Buffer,

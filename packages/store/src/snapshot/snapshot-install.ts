@@ -28,7 +28,7 @@ export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_
   await fileSystem.remove(incomingPath(directory));
   // Sync before removing the database. Otherwise a power loss could bring back the checkpoint without its database.
   await fileSystem.syncDirectory(directory);
-  // A corrupt checkpoint does not identify its database. The next open removes that database as unreferenced.
+  // A corrupt checkpoint does not say which database to remove, so that database is left for the next open to remove.
   if (incoming instanceof StoreCorruptError) return;
   await fileSystem.remove(databasePath(directory, incoming.generation));
 }

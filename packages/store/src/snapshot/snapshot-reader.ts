@@ -12,8 +12,8 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
   /**
-   * `collected` is the revision up to which the history is garbage-collected, and the receiver resumes from there. If
-   * it started earlier, it would write removal marks for changes that it never had.
+   * `collected` is the revision up to which the history is garbage-collected. The receiver resumes collection from
+   * there. If the receiver started from an older revision, it would write removal marks for changes that it never had.
    */
   readonly position: Position & { readonly collected: number };
   /** The state other than keys, such as leases and sessions, at `position`. */
@@ -57,7 +57,7 @@ export class SnapshotReader {
       // The generation is local to this replica, so it is not sent.
       .then((pieces) => encodeCheckpoint({ ...position, state: pieces, generation: 0 }, SNAPSHOT_HEAD_FORMAT))
       .then((head) => void (this.#head = head));
-    // The error is reported by `chunk`.
+    // Prevent an unhandled rejection. `chunk` reports the error.
     this.#headMade.catch(() => undefined);
   }
 

@@ -7,7 +7,6 @@ import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
 
-/** The kinds of records in a snapshot (see record-keys.ts). */
 const KINDS: readonly number[] = [ATTACHED, CHANGE, LATEST];
 
 /** This range also contains `BARRIER_KEY`, which `isSnapshotKey` filters out. */
@@ -73,7 +72,7 @@ export class SnapshotRecords {
       }
       const [key, record] = next;
       this.#audit.add(key, record);
-      // Earlier releases must be able to read the snapshot, and they do not know the `FOLLOWED` flag.
+      // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
       if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
       records.push(next);
       bytes += key.length + record.length;

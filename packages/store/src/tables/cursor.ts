@@ -132,7 +132,6 @@ export class TableCursor extends EntryCursor {
     this.take(view, firstEntry, Math.max(firstEntry, lowerBound(view, to)), reverse);
   }
 
-  /** Returns the next blocks to read, as [first, end). */
   #next(): readonly [number, number] {
     const table = this.#table;
     const bytesMax = this.#readBytes;

@@ -30,7 +30,10 @@ const TABLES_MAX = 64;
  */
 const REST_MS_MAX = 4;
 const TABLES_PER_REST_MS = 12;
-/** A merge may use this share of `#spareBytes` for copies of LevelDB values. It is small, as the copies stay. */
+/**
+ * A merge may copy values from LevelDB into its output table, using up to this share of `#spareBytes`. The share is
+ * small because the copies keep using disk space after the merge.
+ */
 const FILLING_SHARE = 1 / 8;
 
 export interface TablesOptions {
@@ -93,7 +96,8 @@ export class SortedTables implements Records {
     if (manifest === null && !options.create)
       throw new StoreCorruptError(location, "the tables that the checkpoint names", "none");
     if (manifest !== null && options.create) throw new StoreOpenError(location, "it already contains tables");
-    // If the previous process was killed right after renaming the manifest, the rename may not be durable yet (W11).
+    // Sync the directory, because the previous process may have been killed after renaming the manifest but before
+    // making the rename durable (W11).
     await fileSystem.syncDirectory(location);
     const kept = manifest?.tables ?? [];
     const names = new Set(kept.map(({ number }) => tablePath(location, number)));
@@ -194,7 +198,7 @@ export class SortedTables implements Records {
     await this.#waitForMerges();
   }
 
-  /** Waits until there are at most TABLES_MAX tables. Waiting for all merges to finish could take minutes. */
+  /** Waits until there are at most TABLES_MAX tables. It does not wait for all merges, which could take minutes. */
   async #waitForMerges(): Promise<void> {
     while (this.#tables.length > TABLES_MAX && this.#merging !== null) await briefPause();
   }
@@ -296,8 +300,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Returns the disk space that a merge of `tables` leaves unused of its allowance. A merge needs as much space as its
-   * inputs, and may use only half of the free space, because a full disk would stop the node (W12). If the result is
+   * Returns the disk space that a merge of `tables` would have to spare. A merge may use only half of the free space,
+   * because a full disk would stop the node (W12). The result is that half minus the size of `tables`. If the result is
    * negative, the merge is postponed until after the next flush.
    */
   async #spareBytes(tables: readonly Table[]): Promise<number> {

@@ -40,8 +40,8 @@ export class TableScan extends MergedCursor implements LatestRecords {
   }
 
   /**
-   * Stays false after a failed read, so that every later `load` throws. The cursors have already moved past the blocks
-   * that they failed to read, so a retry would silently skip data (S10).
+   * Stays false after a failed read, so that the caller calls `load`, which then throws again. The read is not retried,
+   * because the cursors have already moved past the failed blocks and would silently skip their data (S10).
    */
   override get isLoaded(): boolean {
     return this.#failure === null && super.isLoaded;

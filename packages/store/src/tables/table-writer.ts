@@ -62,11 +62,11 @@ export class TableWriter {
     return this.#blockFrom >= WRITE_BYTES;
   }
 
-  /** Adds the entry in bytes[from, offsets.to). */
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block whose separator is long may grow beyond BLOCK_BYTES (see `#separate`). End such a block now if this key,
-    // as the start of the next block, would need a separator shorter than 1/16 of the current block's size.
+    // A block may grow beyond BLOCK_BYTES to avoid a long separator in the index (see `#separate`). Such a block can
+    // end here if this key would give the next block a short separator, meaning less than 1/16 of the current block's
+    // size.
     const open = this.#used - this.#blockFrom;
     if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
       this.#endBlock();

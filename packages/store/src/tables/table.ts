@@ -44,7 +44,10 @@ export class Table {
   readonly size: TableSize;
   readonly path: string;
   readonly #file: ReadableFile;
-  /** The index keys of all blocks, concatenated, and where each ends. Each is a prefix of its block's first key. */
+  /**
+   * The index keys of all blocks, concatenated. A block's index key is a prefix of its first key. `#firstKeyEnds` holds
+   * the offset at which each index key ends.
+   */
   readonly #firstKeys: Buffer;
   readonly #firstKeyEnds: Uint32Array;
   /** The file offset of each block, followed by the end offset of the last block. */
