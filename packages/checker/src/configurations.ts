@@ -30,8 +30,8 @@ export class Configurations {
 
   /**
    * Records the current configuration, and returns true if it is new. `first` is the first unplaced operation, and
-   * `last` is the last placed operation or -1. `used` counts the placed open operations of each class. The array is
-   * retained, so it must not be modified afterwards.
+   * `last` is the highest index of a placed operation, or -1. `used` counts the placed open operations of each class.
+   * The `used` array is retained, so the caller must not modify it afterwards.
    */
   enter(first: number, last: number, state: number, used: Uint32Array): boolean {
     const key = this.#key(first, last, state);

@@ -6,12 +6,15 @@ import type { Part } from "./weaken.js";
 import { windows } from "./windows.js";
 
 /**
- * An open operation is one whose outcome is unknown. A search is much cheaper if it may place only a few of them in a
- * row in the order that it builds. The search is repeated with each of these limits until it reaches a verdict.
+ * Limits on how many open (unknown-outcome) operations a search may place in a row in the order that it builds. A low
+ * limit makes the search much cheaper, so the limits are tried in turn until a search reaches a verdict.
  */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
-/** The budget of phase 1, in steps (attempts to place an operation) per operation. One or two usually suffice. */
+/**
+ * The budget for phase 1 of `decide`, in search steps per operation. A step is one attempt to place an operation. Most
+ * histories need only one or two steps per operation.
+ */
 const NARROW_STEPS_EACH = 50;
 const NARROW_STEPS_MIN = 500_000;
 /** A window is a slice of the history with this many completed operations. Small ones are cheapest to search. */

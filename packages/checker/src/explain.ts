@@ -17,7 +17,7 @@ export interface Violation<O extends Operation = Operation> {
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /** From this position on, the history is invalid whatever the key held. Null if the initial state matters. */
+  /** The position from which the history is invalid from any starting state. Null if the initial state matters. */
   readonly since: number | null;
   /** The number of operations from `since` on that are not in `window`. Their responses are ignored. */
   readonly others: number;
@@ -83,7 +83,7 @@ class BudgetedSearch<O extends Operation, State> {
   }
 }
 
-/** Finds the shortest non-linearizable prefix by binary search. All prefixes of a valid history are valid. */
+/** Finds the shortest non-linearizable prefix. Binary search works because all longer prefixes fail too. */
 function shortestWrongPrefix<O extends Operation, State>(
   whole: Part<O>,
   search: BudgetedSearch<O, State>,

@@ -34,8 +34,9 @@ interface Observation {
 }
 
 /**
- * Checks leases. Unless it is revoked, a lease must live for its TTL after the call of each grant and renewal, and must
- * expire afterwards. A lease that is gone must stay gone until it is granted again.
+ * Checks leases. Unless it is revoked, a lease must live for at least its TTL, counted from the call of the latest
+ * grant or renewal. It must then expire within `graceMs`. A lease that is gone must stay gone until it is granted
+ * again.
  * @throws {HistoryError} the history is malformed or has operations other than `grant`, `renew`, `revoke`, `alive`.
  */
 export function checkLeases(history: readonly LeaseOperation[], options: LeaseOptions): LeaseResult {
@@ -118,9 +119,9 @@ class LeaseFacts {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
-    // The deadline is one TTL after the latest grant or renewal. If the observation is itself a renewal, it does not
-    // count, because the lease had to be alive already. A grant or renewal with an unknown outcome may have extended
-    // the lease at any time, so there is no deadline to check in that case.
+    // The deadline is one TTL after the latest grant or renewal. An observation that is itself a renewal does not
+    // extend its own deadline, because the lease had to be alive before that renewal. If a grant or renewal has an
+    // unknown outcome, it may have extended the lease at any time, so there is no deadline to check.
     const others = given.filter((one) => one !== operation);
     if (others.some(({ outcome }) => outcome === "unknown")) return null;
     const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));

@@ -97,7 +97,10 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
   });
 }
 
-/** Visits each operation with `highest`, the highest-token operation that returned before its call, if any. */
+/**
+ * Calls `visit` for each operation. `highest` has the largest token among the `earlier` operations that returned before
+ * the visited operation was called. If none had returned by then, the operation is skipped.
+ */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],

@@ -39,13 +39,13 @@ export interface KeyModel<O extends Operation, State> {
   /** Returns the value that an operation with an unknown outcome leaves in the object if it takes effect. */
   leaves(operation: O): Identity;
   /**
-   * Returns the value that the object must hold for `operation` to give its response. Just before `operation`, the
-   * search tries only the unknown-outcome operations that write this value (see `leaves`). Returns `ANYTHING` if any of
-   * them might be needed, and undefined if `operation` does not depend on the object's value.
+   * Returns the value that the object must hold for `operation` to give its response. The search uses this value to
+   * choose which unknown-outcome operations to try just before `operation`: only those that write the value (see
+   * `leaves`). Returns `ANYTHING` if the search must try them all, and undefined if `operation` does not depend on the
+   * object's value.
    */
   finds(operation: O): Identity | undefined;
   /** Returns true if a completed operation is read-only, given its response. */
   isLook(operation: O): boolean;
-  /** Formats a state for a report. */
   describeState(state: State): string;
 }

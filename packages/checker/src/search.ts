@@ -77,7 +77,10 @@ export class Search<O extends Operation, State> {
   /** For each open operation, its class and the number of earlier operations in that class. */
   readonly #classOf: Int32Array;
   readonly #rankOf: Int32Array;
-  /** The value that each open operation writes, and the values that open operations need the object to hold. */
+  /**
+   * `#leaves[i]` is the value that open operation `i` writes. `#openFinds` has the values that open operations need the
+   * object to hold, such as the expected value of a compare-and-set.
+   */
   readonly #leaves: readonly Identity[];
   readonly #openFinds: ReadonlySet<Identity>;
 

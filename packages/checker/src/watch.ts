@@ -129,7 +129,7 @@ function checkResumes(watches: readonly Watch[], findings: WatchFinding[]): void
 
 interface Known {
   readonly change: Change;
-  /** A description of the operation that reported it. */
+  /** A description of the operation that reported the change. */
   readonly source: string;
 }
 

@@ -17,7 +17,7 @@ export interface KvState {
   /** True if the last put also created the key, so that `createRevision` equals `modRevision`. */
   readonly isFirst: boolean | null;
   readonly version: number | null;
-  /** The largest revision known to be used. The next change must have a larger revision. */
+  /** The largest revision known to exist. The next change must have a larger revision. */
   readonly revisionFloor: number;
 }
 
@@ -161,7 +161,8 @@ function stepDelete(state: KvState, operation: Delete, observed: Observed): KvSt
   if (isKnown) {
     if (deleted !== null && deleted !== exists) return undefined;
     if (revision !== null && observed.revisions) {
-      // A delete of a missing key reports the current revision, which an earlier change may have created.
+      // A delete of a missing key creates no revision and reports the current one, so its revision may equal
+      // `revisionFloor`. A delete of an existing key must report a larger revision.
       if (exists ? revision <= revisionFloor : revision < revisionFloor) return undefined;
       revisionFloor = revision;
     }

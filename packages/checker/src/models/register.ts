@@ -15,8 +15,8 @@ function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
   const seen = new Set<Value>();
-  // A write of a value that no operation observes can usually be ignored. The exception is a history with a
-  // compare-and-set that did not swap, because such a write may be the reason.
+  // A write of a value that no operation observes can usually be ignored. But if some compare-and-set did not swap
+  // (`isRefused`), such a write may explain why, so the search must consider it.
   let isRefused = false;
   for (const operation of operations) {
     if (operation.op === "cas") {

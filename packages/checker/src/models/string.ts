@@ -3,10 +3,16 @@ import type { StringOperation } from "../history.js";
 import { ANYTHING } from "../model.js";
 import type { Identity, KeyModel, Model } from "../model.js";
 
-/** The key's value. It is a `Prefix` if some get returned a string that starts with the value, or else `OTHER`. */
+/**
+ * The key's value. A value is represented as a `Prefix` if some get returned a string that starts with that value.
+ * Every other value is represented as `OTHER`.
+ */
 export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
-/** A prefix of `length` characters. In the sorted list of strings that gets returned, [from, to) start with it. */
+/**
+ * A prefix of `length` characters. The strings that gets returned are kept in a sorted list, and those at the indexes
+ * [from, to) start with this prefix.
+ */
 interface Prefix {
   readonly from: number;
   readonly to: number;
@@ -124,7 +130,6 @@ class ObservedStrings {
     return first < last ? { from: first, to: last, length: end } : OTHER;
   }
 
-  /** Returns true if `value` is a substring of an observed string. */
   isPart(value: string): boolean {
     return this.#longest.some((observed) => observed.includes(value));
   }
@@ -137,9 +142,10 @@ class ObservedStrings {
 }
 
 /**
- * Identifies the appends that the search can prune if they lead to the state `OTHER`, a value that no get returned. A
- * completed append is pruned if a get must follow before any put or delete, because that get would have returned such a
- * value. An append with an unknown outcome is always pruned: placing it is optional, and `OTHER` matches no get.
+ * Identifies the appends that the search can prune when they lead to the state `OTHER`. In that state every get is
+ * impossible until a put or delete resets the value. A completed append is therefore pruned if a get must follow it
+ * before any put or delete. An append with an unknown outcome is always pruned, because the search is free to leave it
+ * out.
  */
 class DeadEnds {
   /** The gets' call positions in order. `#firstReturns[i]` is the earliest return among the gets from `i` on. */

@@ -41,7 +41,7 @@ export interface Cycle {
 /** The limit on edges visited per component in the search for a short cycle. It affects the report, not the verdict. */
 const WALKED_MAX = 5_000_000;
 
-/** Returns a short cycle per strongly connected component, except components with an already reported transaction. */
+/** Returns a short cycle for each strongly connected component in which no transaction has been reported yet. */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
   const cycles: Cycle[] = [];
   const reported = new Set(explained);

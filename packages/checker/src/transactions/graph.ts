@@ -1,4 +1,10 @@
-/** The target overwrites (`ww`) or reads (`wr`) the source's write, or overwrites a value the source read (`rw`). */
+/**
+ * How an edge's target transaction depends on its source:
+ * - `ww`: the target overwrites a value that the source wrote.
+ * - `wr`: the target reads a value that the source wrote.
+ * - `rw`: the target overwrites a value that the source read.
+ * - `realtime`: the target was called after the source returned.
+ */
 export type DependencyKind = "ww" | "wr" | "rw" | "realtime";
 
 export interface Edge {

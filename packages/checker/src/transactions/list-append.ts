@@ -164,7 +164,7 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/** Orders each transaction after all that returned before its call. A chain of helper nodes keeps the edges few. */
+/** Adds the `realtime` edges. They pass through a chain of auxiliary nodes, which keeps their number linear. */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;

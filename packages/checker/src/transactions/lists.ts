@@ -15,7 +15,6 @@ export interface ListRead {
   readonly key: string;
   /** The elements read, without the reader's own earlier appends. */
   readonly base: readonly Element[];
-  /** All elements read. */
   readonly all: readonly Element[];
 }
 

@@ -32,7 +32,6 @@ export function findReadAnomalies({ transactions, lists, contradictions, happene
   return found;
 }
 
-/** Reports elements that were duplicated, never appended, or appended by a failed transaction. */
 function findWrongElements(
   transactions: readonly Transaction[],
   list: ListFacts,

@@ -13,7 +13,7 @@ export function maybeCommit(state: RaftState): boolean {
   if (reached <= state.commitIndex || reached > log.lastIndex) return false;
   const index = logIndex(reached);
   if (log.termAt(index) !== state.currentTerm) return false;
-  // `uncommittedBytes` does not include entries of earlier terms.
+  // `uncommittedBytes` counts only entries of the current term, so only those are subtracted.
   const countedFrom = logIndex(Math.max(state.commitIndex + 1, log.lastTermFrom));
   state.uncommittedBytes -= log.bytesIn(countedFrom, logIndex(index + 1));
   return advanceCommit(state, index);

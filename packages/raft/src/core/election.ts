@@ -48,15 +48,15 @@ export function campaign(state: RaftState): void {
 }
 
 /**
- * Only voters campaign. A voter that is being removed still does so until the removal is committed, because no other
- * server may have a log that can win (§4.2.2). Its vote for itself does not count in such an election.
+ * Only voters campaign. A voter that is being removed still campaigns until the removal is committed, because it may be
+ * the only server whose log can win an election (§4.2.2). Its vote for itself does not count in such an election.
  */
 function mayCampaign(state: RaftState): boolean {
   const { commitIndex, log, options } = state;
   return log.configurationsFrom(commitIndex).some((configuration) => isVoter(configuration, options.id));
 }
 
-/** Starts an election (§3.4). Requests are sent, and the own vote is counted, only after the vote is synced (R1). */
+/** Starts an election (§3.4). The candidate syncs its own vote before it counts that vote or sends requests (R1). */
 export function startElection(state: RaftState, { transfer }: { readonly transfer: boolean }): void {
   leaveRole(state);
   state.role = "candidate";

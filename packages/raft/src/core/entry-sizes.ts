@@ -5,9 +5,9 @@ const CHUNK_ENTRIES = 4096;
 const EXACT_CHUNKS = 16;
 
 /**
- * The size of each log entry. A witness (a member that stores only the log) cannot compact while another member is down
- * (R24). After a few days, one number per entry would take gigabytes. Old committed entries therefore have only
- * approximate sizes (`SizeSums`), which are good enough for sizing messages.
+ * The size of each log entry. The log can grow very long, because a witness (a member that stores only the log) cannot
+ * compact it while another member is down (R24). After a few days, one number per entry would take gigabytes. Old
+ * committed entries therefore have only approximate sizes (`SizeSums`), which are good enough for sizing messages.
  */
 export class EntrySizes {
   /** Each chunk holds the exact sizes of CHUNK_ENTRIES entries. #chunks[0] is chunk number #firstChunk. */
@@ -53,7 +53,7 @@ export class EntrySizes {
     return bytes;
   }
 
-  /** Returns the end of the longest prefix of [from, to) that fits in `bytesMax`, with at least one entry. */
+  /** Returns the end of the longest prefix of [from, to) that fits in `bytesMax`, but at least `from + 1`. */
   endWithin(from: number, to: number, bytesMax: number): number {
     let end = from;
     let bytes = 0;

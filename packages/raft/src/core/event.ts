@@ -14,7 +14,10 @@ export type RaftEvent<P extends Proposal = Proposal> =
   | { readonly kind: "tick" }
   | { readonly kind: "receive"; readonly message: Message }
   | { readonly kind: "propose"; readonly proposals: readonly P[] }
-  /** This write and all earlier ones are on disk. A log index would be ambiguous, as entries can be replaced (R15). */
+  /**
+   * Write `writeSeq` and all earlier writes are on disk. The event names a write instead of a log index, because the
+   * entry at an index may have been replaced since it was written (R15).
+   */
   | { readonly kind: "persisted"; readonly writeSeq: number }
   /** The state machine has applied all entries up to `index`. */
   | { readonly kind: "applied"; readonly index: LogIndex }

@@ -4,7 +4,7 @@ import { drawElectionTimeout, isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
-/** The log and vote are intact, so the server keeps voting, but applies nothing until its store is replaced (R26). */
+/** The server applies nothing until its store is replaced. It still votes, since its log is intact (R26). */
 export function handleStoreDamaged(state: RaftState): void {
   if (state.isStoreDamaged) return;
   state.isStoreDamaged = true;
@@ -29,8 +29,9 @@ export function handleStoreRestored(state: RaftState, index: LogIndex): void {
   invariant(index < state.applyFrom, "a restored store holds only what is committed here (R26)");
   state.isStoreDamaged = false;
   if (index > state.appliedIndex) state.appliedIndex = index;
-  // A leader starts the clock that timestamps its entries when it applies the first entry of its term (F5). The
-  // snapshot may have skipped that entry, so the clock might never start. The leader therefore steps down.
+  // A leader timestamps its entries with a clock that starts when the first entry of its term is applied (F5). If the
+  // snapshot already covers that entry, the entry is never applied here and the clock never starts. The leader
+  // therefore steps down.
   if (state.role === "leader") becomeFollower(state, state.currentTerm, null);
   else drawElectionTimeout(state);
 }

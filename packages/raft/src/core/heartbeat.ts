@@ -10,7 +10,7 @@ import { logIndex } from "./types.js";
 import type { ServerId } from "./types.js";
 import { leastDataDurable } from "./witness.js";
 
-/** Heartbeats also confirm leadership for pending reads (R18). If one is lost, the next one confirms them. */
+/** Sends a heartbeat to every member. The responses also confirm leadership for any pending reads (R18). */
 export function broadcastHeartbeats(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
   if (state.leaderReads.round !== null) state.leaderReads.round.askedAll = true;

@@ -7,7 +7,6 @@ export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new InvariantViolation(what);
 }
 
-/** Marks the default case of an exhaustive `switch`. */
 export function unreachable(value: never): never {
   throw new InvariantViolation(`no case for ${JSON.stringify(value)}`);
 }

@@ -24,7 +24,10 @@ export function handleTransferLeadership(state: RaftState, to: ServerId | null):
   startTransfer(state, target, { commanded: true });
 }
 
-/** Ends the leader's lease for the rest of the term, because voters elect a transfer's target despite a lease (R19). */
+/**
+ * Starts a transfer and gives up the leader's lease for the rest of the term. The lease is no longer safe, because
+ * voters will elect the transfer's target even if they have promised to honor the lease (R19).
+ */
 export function startTransfer(
   state: RaftState,
   to: ServerId,
@@ -78,8 +81,10 @@ export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
 
 /**
  * Picks the most up-to-date voter that is not a witness and was heard from recently. Voters that failed to take over
- * before are tried last. A tie goes to the next id after this server's own, wrapping around. A leader with a full disk
- * hands over leadership (W12), and a fixed order could make two such servers pass it back and forth forever.
+ * before are tried last.
+ *
+ * A tie goes to the next id after this server's own, wrapping around. If ties always went to the lowest id, two servers
+ * with full disks could pass leadership back and forth forever, since a leader with a full disk hands over (W12).
  */
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
@@ -105,7 +110,7 @@ function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 
-/** In a joint configuration, voters that are leaving may lead too, since only they may have all the data (R24). */
+/** Outgoing voters of a joint configuration may lead too, as they may be the only ones with all the data (R24). */
 function mayLead(state: RaftState, id: ServerId): boolean {
   return id !== state.options.id && isVoter(state.log.configuration, id) && !isWitness(state, id);
 }

@@ -11,8 +11,9 @@ export function leaseSettings(state: RaftState): LeaseSettings | null {
 }
 
 /**
- * Records the time. With leases on, a follower that hears from its leader promises not to elect another one for a
- * while. A restart forgets that promise, so the first call assumes that one was just made (R8).
+ * Records the time. With leases on, a follower that hears from its leader promises not to elect another leader for an
+ * election timeout. A restart forgets that promise, so the first call after a start assumes that the server has just
+ * made such a promise (R8).
  */
 export function clockSeen(state: RaftState, nowMicros: number | null): void {
   if (nowMicros === null) {
@@ -78,9 +79,10 @@ export function validLease(state: RaftState): number | null {
 
 /**
  * Whether a read granted under a lease may still be answered at `nowMicros` (R19). Both the lease at the time of the
- * grant and the current lease must be valid, because the configuration may have changed in between. After such a
- * change, a restarted voter honors only the new lease duration, which may be shorter (R8). A majority of the new voters
- * may also have made no promise at all.
+ * grant and the current lease must be valid, because a configuration change in between can make the earlier lease
+ * unsafe in two ways:
+ * - A voter that restarts honors only the new lease duration, which may be shorter (R8).
+ * - A majority of the new voters may never have promised to honor the earlier lease.
  */
 export function leaseHolds(state: RaftState, grant: ReadGrant, nowMicros: number): boolean {
   if (grant.leaseEndMicros === null) return true;

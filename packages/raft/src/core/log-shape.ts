@@ -171,7 +171,7 @@ export class LogShape {
     this.#lastIndex = logIndex(from - 1);
   }
 
-  /** Returns the exclusive end of the entries from `from` on that fit in `bytesMax`. One entry always fits. */
+  /** Returns the exclusive end of the entries from `from` on that fit in `bytesMax`, but at least `from + 1`. */
   endWithin(from: LogIndex, bytesMax: number): LogIndex {
     return logIndex(this.#sizes.endWithin(from, this.#lastIndex + 1, bytesMax));
   }
@@ -224,7 +224,7 @@ export class LogShape {
     return logIndex(at === baseIndex && this.#base.term > maxTerm ? baseIndex - 1 : at);
   }
 
-  /** Returns the position in #runs of the run that contains `index`. Most lookups hit the last run. */
+  /** Returns the position in #runs of the run that contains `index`. */
   #runAt(index: LogIndex): number {
     let low = 0;
     let high = this.#runs.length - 1;

@@ -69,7 +69,7 @@ export function stepDownWhenRemoved(state: RaftState): void {
 
 function enter(state: RaftState, configuration: Configuration): void {
   appendOwn(state, configuration);
-  // The new configuration may have a smaller quorum.
+  // The new configuration may have a smaller quorum, which may be enough to commit more entries.
   maybeCommit(state);
 }
 
@@ -84,7 +84,7 @@ function cannotChange(state: RaftState): MembershipRefusal | null {
   const refusal = refuseUnlessLeader(state);
   if (refusal !== null) return refusal;
   if (!hasCommittedInTerm(state)) return "termNotCommitted";
-  // A transfer requires that the log does not grow (R20).
+  // The log must not grow during a leadership transfer, and a change would append an entry (R20).
   if (state.transfer !== null) return "changeInFlight";
   return isJoint(log.configuration) || log.configurationIndex > state.commitIndex ? "changeInFlight" : null;
 }
@@ -93,9 +93,9 @@ function cannotChange(state: RaftState): MembershipRefusal | null {
  * Refuses to promote a lagging learner, which would enlarge the quorum without helping to reach it (§4.2.1, R22). A
  * learner that is being probed or needs a snapshot counts as lagging, however short the log is.
  *
- * In a group with witnesses, the learner must also have the current configuration entry (R24). Witnesses store only the
- * log, and may have compacted the entries before that one. If the members with data failed, nobody could then send the
- * learner those entries.
+ * In a group with witnesses (members that store only the log), the learner must also have the current configuration
+ * entry (R24). The witnesses may have compacted the entries before the configuration entry. If the members with data
+ * then failed, no server could send those earlier entries to the learner.
  */
 function lagging(state: RaftState, change: MembershipChange): MembershipRefusal | null {
   const { log, options, progress } = state;

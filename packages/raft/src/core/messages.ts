@@ -63,7 +63,7 @@ export interface HeartbeatRequest extends Envelope<"heartbeatRequest"> {
 export interface HeartbeatResponse extends Envelope<"heartbeatResponse"> {
   /** Echoed from the request. It confirms this round and all earlier ones (R18). */
   readonly readRound: number;
-  /** Echoing the request's value promises not to elect another leader for an election timeout. Otherwise 0 (R19). */
+  /** The request's value, as a promise not to elect another leader for an election timeout, or 0 for none (R19). */
   readonly sentMicros: number;
 }
 

@@ -21,8 +21,9 @@ export interface RaftOptions {
   /** The maximum size of the leader's uncommitted entries (R14). */
   readonly uncommittedBytesMax: number;
   /**
-   * The election priority, from 0 to 10. Each step below 10 delays a campaign by one election timeout. After the
-   * leader's connection drops, each step delays it by only `fastFailoverTicks` times the number of candidates.
+   * The election priority, from 0 to 10. Each point below 10 delays this server's campaign by one election timeout. If
+   * the leader's connection has dropped, the delay per point is only `fastFailoverTicks` times the number of
+   * candidates.
    */
   readonly priority: number;
   /**

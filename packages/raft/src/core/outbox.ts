@@ -197,7 +197,6 @@ export class Outbox<P extends Proposal> {
     return taken;
   }
 
-  /** Drops the previous queued acknowledgement if `message` supersedes it. */
   #dropCoveredAck(message: Extract<Message, { kind: "appendResponse" }>): void {
     const last = this.#heldBack.at(-1);
     if (

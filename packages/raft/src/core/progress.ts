@@ -32,7 +32,7 @@ export class Progress {
   retransmitTick = -Infinity;
   /** The latest read confirmation round that this member answered (R18). */
   readRoundAcked = 0;
-  /** The tick at which a leadership transfer to this member last failed, or 0. Its store may be damaged (R26). */
+  /** The tick of the last failed leadership transfer to this member, or 0. Such members are tried last (R26). */
   declinedTick = 0;
   readonly inflights: Inflights;
 
@@ -88,7 +88,6 @@ export class Progress {
     this.inflights.clear();
   }
 
-  /** Records that an append with entries up to `lastIndex` was sent. */
   sent(lastIndex: LogIndex, bytes: number): void {
     if (this.state === "probe") {
       this.probeSent = true;

@@ -4,7 +4,6 @@ import { isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
-/** Appends as many proposals as allowed, and rejects the rest with a reason and a leader hint. */
 export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals: readonly P[]): void {
   if (state.role !== "leader") {
     reject(state, proposals, state.leader === null ? "noLeader" : "notLeader");

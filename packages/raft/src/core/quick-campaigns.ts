@@ -21,7 +21,7 @@ export function campaignSoon(state: RaftState): void {
   const soon = fastFailoverTicks + (PRIORITY_MAX - priority) * round + state.random.below(round);
   const at = state.electionElapsedTicks + soon;
   if (at >= state.electionTimeoutTicks) return;
-  // The flag makes the server draw a normal timeout again when it hears from a leader.
+  // With this flag set, the server goes back to a normal election timeout when it next hears from a leader.
   state.leaderConnectionLost = true;
   state.electionTimeoutTicks = at;
 }

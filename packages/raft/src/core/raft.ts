@@ -205,7 +205,6 @@ export class Raft<P extends Proposal = Proposal> {
     return this.#state.commitIndex;
   }
 
-  /** Runs the steps that a leader takes on its own initiative, after every event. */
   #leaderDuties(): void {
     const state = this.#state;
     leaveJointWhenCommitted(state);

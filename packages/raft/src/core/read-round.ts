@@ -3,7 +3,7 @@ import { quorumReached } from "./quorum.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/** A round that only some members were asked to confirm is sent to all of them after this many ticks. */
+/** If a round sent to only some members is still unconfirmed after this many ticks, it is sent to all members. */
 const BROADCAST_AFTER_TICKS = 2;
 
 /**

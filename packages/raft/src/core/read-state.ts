@@ -21,7 +21,7 @@ export interface LeaderReads {
     askedAll: boolean;
     ticks: number;
   } | null;
-  /** The first members to answer the last round that was sent to everyone, or null. Later rounds go only to them. */
+  /** The members that answered the last broadcast round first, or null. Later rounds go only to these members. */
   fastPeers: readonly ServerId[] | null;
   /** Local reads that wait for the next round. */
   waiting: number[];

@@ -68,8 +68,8 @@ export interface ReadGrant {
  * - `leadershipLost`: the leader changed while the read awaited confirmation.
  * - `overloaded`: the limit on uncommitted bytes is reached (R14).
  * - `transferring`: a leadership transfer is in progress (R20).
- * - `witness`: this leader is a witness, and leads only until a data member has caught up (R24).
- * - `storeDamaged`: this leader's store is damaged, and it leads only as a witness would (R26).
+ * - `witness`: this leader stores only the log, and leads only until a member with data has caught up (R24).
+ * - `storeDamaged`: this leader's store is damaged, so it too leads only until another member can take over (R26).
  */
 export type RejectionReason =
   | "notLeader"

@@ -45,7 +45,7 @@ function sendAppend(state: RaftState, peer: ServerId, progress: Progress): boole
 
 /** Sends an append without entries to learn whether everything before `nextIndex` arrived (R12). */
 function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): void {
-  // The entries in flight may have been lost. If they are compacted, they cannot be resent, and only a snapshot helps.
+  // If the entry at `nextIndex` has been compacted, no append can bring the follower up to date. It needs a snapshot.
   if (progress.nextIndex <= state.log.base.index) {
     sendSnapshot(state, peer, progress);
     return;
@@ -56,9 +56,10 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
 }
 
 /**
- * Heartbeat responses trigger retransmissions, and reads can cause thousands of responses per second. That many appends
- * would pile up on a follower with a slow disk, so only one is allowed per half heartbeat interval. A full interval
- * would be too strict: a regular heartbeat response that came slightly early would trigger nothing.
+ * Allows one retransmission per half heartbeat interval. Each heartbeat response can trigger a retransmission, and
+ * reads can cause thousands of responses per second. Without a limit, the appends would pile up on a follower with a
+ * slow disk. With a limit of one per full interval, a regular heartbeat response that came slightly early would trigger
+ * nothing.
  */
 function mayRetransmit(state: RaftState, progress: Progress): boolean {
   if (state.ticks - progress.retransmitTick < state.options.heartbeatTicks / 2) return false;

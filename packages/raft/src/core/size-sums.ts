@@ -76,7 +76,7 @@ export class SizeSums {
     this.#before.splice(0, covered);
   }
 
-  /** Returns the position of the stretch that contains `index`. Consecutive lookups usually hit the same one. */
+  /** Returns the position of the stretch that contains `index`. The previous result is tried first. */
   #stretchWith(index: number): number {
     const last = this.#lookedUp;
     if ((this.#starts[last] ?? Infinity) <= index && index < (this.#starts[last + 1] ?? Infinity))

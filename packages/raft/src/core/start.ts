@@ -9,7 +9,6 @@ import { restartElectionTimer } from "./state.js";
 import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 
-/** Returns a server's initial state: a follower with its persistent state and no known leader. */
 export function startState<P extends Proposal>(options: RaftOptions, restart: RaftRestart): RaftState<P> {
   checkOptions(options);
   const log = new LogShape(restart.base);

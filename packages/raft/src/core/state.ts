@@ -71,7 +71,7 @@ export interface RaftState<P extends Proposal = Proposal> {
   promisedUntilMicros: number;
   /** The leader that holds the promise, or null after a restart. */
   promisedTo: ServerId | null;
-  /** True until the first clock reading, which renews the promise that a restart may have erased (R8). */
+  /** True until the first clock reading, when the server renews any lease promise made before a restart (R8). */
   promiseAtStart: boolean;
   /** Set when a transfer starts. The leader then has no lease for the rest of its term (R19). */
   leaseEnded: boolean;
@@ -101,8 +101,8 @@ export function restartElectionTimer(state: RaftState): void {
 /** Draws a new random election timeout without resetting the elapsed time. */
 export function drawElectionTimeout(state: RaftState): void {
   const { electionTimeoutTicks, priority } = state.options;
-  // A server with a low priority lets the others campaign first. So does a server without data, which would only pass
-  // leadership on if elected (R24, R26).
+  // The handicap makes a server with a low priority campaign later than the others. A server without data also gets a
+  // handicap, because it would only pass leadership on if elected (R24, R26).
   const handicap = (PRIORITY_MAX - priority + (lacksData(state) ? 1 : 0)) * electionTimeoutTicks;
   // This spread makes split votes rare (thesis §9.3) and still elects a leader within two timeouts.
   const spread = Math.ceil(electionTimeoutTicks / 2);

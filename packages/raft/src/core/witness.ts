@@ -10,7 +10,8 @@ import type { LogIndex, ServerId } from "./types.js";
 /**
  * A witness stores only the log, whereas a data member also has the store. A witness leads only to bring a data member
  * up to date, and transfers leadership to the first voter that catches up (R24). A leader with a damaged store does the
- * same (R26). A voter that failed to take over before may also have a damaged store, so it is tried last.
+ * same (R26). If an earlier transfer to a voter failed, that voter's store may be damaged too, so the voter is tried
+ * last.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;

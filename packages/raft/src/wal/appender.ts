@@ -29,7 +29,7 @@ export interface SegmentUse {
   readonly seed: number;
   /** The number of bytes in use, including the header. */
   bytes: number;
-  /** Whether another batch was written after the segment's first, which proves that the first is not torn (W3). */
+  /** Whether the log has another batch after this segment's first batch. If so, that first batch is not torn (W3). */
   isFollowed: boolean;
   /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
@@ -200,7 +200,7 @@ export class WalAppender {
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
-          // The previous batch now has a successor. It is in the previous segment if this batch starts a new one.
+          // Mark the previous batch's segment, which is the previous segment if this batch starts a new one.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
           // The next segment is prepared once this one is half full. That leaves enough time, and a log that stays
@@ -212,7 +212,10 @@ export class WalAppender {
     });
   }
 
-  /** Updates each group's state and entry locations. The batch starts with the records of `controlParts` groups. */
+  /**
+   * Updates each group's state and entry locations after a batch is written. `controlParts` is the number of groups
+   * whose state records precede the appends in the batch. It is 0 except in a segment's first batch.
+   */
   #note(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
     let record = controlParts * CONTROL_RECORDS;
     for (const append of appends) {

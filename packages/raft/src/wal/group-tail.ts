@@ -9,7 +9,7 @@ import type { TermRuns } from "./term-runs.js";
 import type { LogBatch } from "./types.js";
 
 const NO_ENTRIES = logIndex(0);
-/** An append may fill only half of the largest batch, since a segment's first batch also holds all groups' state. */
+/** Half the batch limit, which leaves room for the state of all groups in a segment's first batch. */
 const APPEND_BYTES_MAX = BATCH_BYTES_MAX / 2;
 
 /** The pending append `seq` replaces the entries from `from` on, so their copies on disk are stale. */

@@ -1,5 +1,8 @@
 const BLOCK_BYTES_MAX = 512 * 1024;
-/** Blocks allowed beyond the size limit, since some are only partly used and unsynced entries cannot be evicted. */
+/**
+ * The number of blocks that the pool may keep beyond the memtable's size limit. They are needed because some blocks are
+ * only partly used, and because entries cannot be evicted until they are synced.
+ */
 const EXTRA_BLOCKS = 4;
 /** The memtable is divided into this many blocks, or more if they would exceed `BLOCK_BYTES_MAX`. */
 const BLOCKS_MIN = 8;

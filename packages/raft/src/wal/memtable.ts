@@ -132,7 +132,7 @@ export class GroupMemtable {
     this.#compact();
   }
 
-  /** Returns as many of the entries [from, to) as fit in `bytesMax`, at least one. Null unless all are cached. */
+  /** Returns the entries [from, to) that fit in `bytesMax` (at least one), or null if the range is not all cached. */
   get(from: LogIndex, to: LogIndex, bytesMax: number): Frame[] | null {
     if (from < this.#firstIndex || to > this.#nextIndex || from >= to) return null;
     const latestFrom = this.#latest.length === 0 ? Infinity : this.#latestFrom;
@@ -150,7 +150,10 @@ export class GroupMemtable {
     return frames;
   }
 
-  /** Copies adjacent frames into a block. They start with `begin` and end before index `to`, at offset `end`. */
+  /**
+   * Copies frames that are adjacent in memory into a block. `begin` is the first frame, `to` is the index after the
+   * last frame, and `end` is the offset in `begin.source` at which the last frame ends.
+   */
   #copy(begin: Frame, to: number, end: number): void {
     const bytes = end - begin.start;
     const block = this.#blocks.copy(begin.source, begin.start, end);
@@ -221,7 +224,6 @@ export class GroupMemtable {
     if (run.to > this.#latestFrom) this.#latest = [];
   }
 
-  /** Removes the evicted slots once they make up half of #runs. */
   #compact(): void {
     if (this.#head < 64 || this.#head * 2 < this.#runs.length) return;
     this.#runs = this.#runs.slice(this.#head);

@@ -14,8 +14,11 @@ export interface OpenedLog {
 
 /**
  * Opens the log in a locked directory. Recovers the contents, makes them durable, and claims the next writer epoch by
- * starting a new segment with every group's state. Recovery may discard only the log's last batch as torn. Writing a
- * new batch thus ensures that later damage to the recovered data is reported as corruption (W3, W6, W10, W11).
+ * starting a new segment with every group's state.
+ *
+ * Starting the segment writes a new batch, which also protects the recovered data. Recovery treats damage as a torn
+ * write only in the log's last batch, so any later damage to the recovered batches is reported as corruption (W3, W6,
+ * W10, W11).
  */
 export async function openLog(options: Required<LogWriterOptions>): Promise<OpenedLog> {
   const { fileSystem, dir, onEvent, onProgress } = options;

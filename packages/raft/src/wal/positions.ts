@@ -20,11 +20,11 @@ export interface Mark extends RecordLocation {
 
 /**
  * A sparse index from one group's entries to their location on disk. There is a mark every 64 KiB, and reads scan
- * forward from the nearest mark. Above 16,384 marks the spacing doubles, which bounds the memory.
+ * forward from the nearest mark. Above 16,384 marks the index is thinned to twice the spacing, which bounds the memory.
  *
  * The files are append-only, so an overwritten entry stays on disk and its replacement comes later. Each overwrite adds
  * a boundary mark, which makes scans jump to the replacement. The first copy of an entry that a scan finds is thus the
- * current one. Thinning never drops boundary marks, but each leader change adds at most one.
+ * current one. Thinning never drops boundary marks. They stay few, because each leader change adds at most one.
  */
 export class Positions {
   #marks: Mark[] = [];
@@ -105,7 +105,8 @@ export class Positions {
       const before = kept.at(-1);
       if (mark.boundary || before === undefined || !this.#isNear(before, mark)) kept.push(mark);
     }
-    // The loop keeps at least one mark per segment. With very many segments, every other mark must be dropped too.
+    // The loop keeps at least one mark per segment, so a log with very many segments can still have too many marks. In
+    // that case, every other mark is dropped as well.
     const isEnough = kept.length <= MARKS_MAX / 2;
     this.#marks = isEnough ? kept : kept.filter((mark, at) => mark.boundary || at % 2 === 0);
   }

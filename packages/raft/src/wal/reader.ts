@@ -29,7 +29,7 @@ export class EntryReader {
   readonly #fileSystem: FileSystem;
   /** Ordered by number and shared with the appender. */
   readonly #segments: readonly SegmentUse[];
-  /** The last bytes read from disk. A lagging follower needs them for several messages, and they never change. */
+  /** The last bytes read from disk, cached because successive messages to a lagging follower need the same bytes. */
   #last: { readonly segment: number; readonly read: ReadBytes } | null = null;
 
   constructor(fileSystem: FileSystem, segments: readonly SegmentUse[]) {

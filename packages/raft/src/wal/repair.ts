@@ -23,8 +23,9 @@ export async function repair(
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
   for (const segment of recovery.segments) {
-    // Truncating also syncs. A segment without batches gets this even if it has the right size, because an earlier
-    // recovery may have been killed between truncating and syncing it. `rewrite` syncs the segment with the last batch.
+    // `cut` truncates and syncs a segment. An empty segment is cut even if it already has the right size, because an
+    // earlier recovery may have been killed after truncating it but before syncing it. The segment with the last batch
+    // has the same risk, but `rewrite` has just synced it.
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }
@@ -32,8 +33,8 @@ export async function repair(
 }
 
 /**
- * Deletes the segments that have no batch, and returns the others. Each opening starts a segment with the next writer
- * epoch. Call this only once that segment exists, because an empty one may be the only record of the last epoch (W6).
+ * Deletes the segments that have no batch, and returns the others. An empty segment may be the only record of the last
+ * writer epoch (W6). Call this function only after a new segment has been created with the next epoch.
  */
 export async function removeEmpty(
   fileSystem: FileSystem,

@@ -109,8 +109,9 @@ export class SegmentCursor {
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
     const { isRecycled } = this.#segment;
-    // In a fresh file, any nonzero byte counts as written. A recycled file still holds old data (W13), so the writer
-    // puts zeros after each batch. Such a file counts as written only if those zeros are missing.
+    // `written` reports whether a write began at or after `from`. In a fresh file, any nonzero byte shows that. A
+    // recycled file is full of old data (W13), so only the zeros that the writer puts after each batch are checked. If
+    // those zeros are missing at `from`, a write began there.
     let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);

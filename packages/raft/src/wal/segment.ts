@@ -23,7 +23,10 @@ import { setTimeout } from "../timers.js";
 export const SEGMENT_HEADER_BYTES = 512;
 const ZEROED_FORMAT = 1;
 const RECYCLED_FORMAT = 2;
-/** An end mark extends to a page boundary. Otherwise Linux would first read the rest of the page from disk. */
+/**
+ * An end mark (the zeros after a batch) is padded to a page boundary. If a write covered only part of a page, Linux
+ * would first read the rest of that page from disk.
+ */
 const PAGE_BYTES = 4096;
 
 const MAGIC = Buffer.from("RAFTWAL\0", "latin1");
@@ -163,9 +166,9 @@ export async function recycleSegment(
       return null;
     }
     await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
-    // A crash can lose an end mark, which exposes the old data there. If fewer bytes than a batch header remain in the
-    // file, recovery would take that data for a truncated batch, which is corruption. The last bytes are therefore
-    // zeroed.
+    // Zero the last bytes of the file. If a crash loses the end mark after a batch, recovery reads the old data that
+    // follows the batch. Near the end of the file, that data would be shorter than a batch header. Recovery would then
+    // take it for a truncated batch and report corruption, whereas zeros are a valid end of the log.
     await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
     await prepared.sync();
   } finally {

@@ -36,15 +36,16 @@ export class ShapeBuilder {
       this.#to += 1;
       if (frame.kind === "configuration") this.#configurations.push(copyOf(frame));
     }
-    // Only a leader's entries of its current term need exact sizes (R14). Recovered entries are from earlier terms.
+    // Let the sizes become approximate. Only entries that a leader appends in its current term need exact sizes (R14),
+    // and recovered entries are from earlier terms.
     this.#sizes.settle(this.#to - 1);
   }
 
   /** `lastIndex` is the log's last index once the base is set. */
   setBase(base: LogBase, lastIndex: LogIndex): void {
     if (lastIndex <= base.index) this.#restart(base.index + 1);
-    // The record refers to entries that recovery has not seen. They were in segments that have since been deleted, so a
-    // later base record will mark them as compacted (W5).
+    // `lastIndex` is beyond the entries that recovery has seen, so the entries up to it were in segments that have
+    // since been deleted. Skip them: a later base record will mark them as compacted (W5).
     else if (lastIndex >= this.#to) this.#restart(lastIndex + 1);
     else {
       this.#truncate(logIndex(lastIndex + 1));

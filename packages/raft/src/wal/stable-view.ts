@@ -27,7 +27,8 @@ export class StableView {
     const view = new StableView(fileSystem, dir);
     try {
       while (!(await view.#openAll())) await view.close();
-      // The newest segment is examined first. If it has a batch, the writer has already finished the previous segment.
+      // Examine the newest segment first. If it has a batch, the writer has finished the previous segment, so the view
+      // cannot miss a batch between the two.
       const tail = [...view.#files.keys()].toReversed().slice(0, TAIL_SEGMENTS);
       for (const path of tail) await view.#bound(path);
       return view;
@@ -117,7 +118,7 @@ async function endOfValidBatches(
   try {
     header = readSegmentHeader(await window.read(0, SEGMENT_HEADER_BYTES), path, number);
   } catch {
-    // The code that reads the view will report this.
+    // The code that reads the view parses the header again and reports the corruption.
     return null;
   }
   const cursor = new SegmentCursor(window, header, from);

@@ -174,8 +174,9 @@ export class LogWriter {
   }
 
   /**
-   * Returns a prefix of the entries [from, to), from memory or disk. The prefix has at least one entry and otherwise
-   * fits in `maxBytes`. Without a memtable, the call waits for entries that are not durable yet.
+   * Returns a prefix of the entries [from, to), from memory or disk. The prefix fits in `maxBytes`, except that the
+   * first entry is returned even if it is larger. Without a memtable, the call waits for entries that are not durable
+   * yet.
    * @throws {LogCompactedError} if `from` is at or below the base.
    * @throws {LogRangeError} if the range is empty or extends past the last entry.
    * @throws {LogCorruptError} if the data on disk is corrupt (W3).
@@ -360,7 +361,7 @@ export class LogWriter {
     this.#onDrained = null;
   }
 
-  /** Fails the log permanently. The kernel may have dropped the dirty pages, so a retried sync could lie (W1). */
+  /** Fails the log permanently. A retried sync could succeed even though the kernel has dropped the data (W1). */
   #poison(cause: Error): Error {
     if (this.#ended !== null) return this.#ended;
     const error = new WalPoisonedError(cause);
