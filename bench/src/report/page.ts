@@ -45,7 +45,7 @@ export function heavySection(native: Results, etcdApi: Results | null): string {
   const { rounds, seconds } = native.settings;
   const [own, theirs] = [memoryOf(native, "raftkv"), memoryOf(native, "etcd")].map(mebibytes);
   return (
-    `${table}\nMedians of ${rounds} rounds of ${seconds} s, with the range of the rounds' ratios. ${versionsOf(native)}\n` +
+    `${table}\nEach load ran ${rounds} times for ${seconds} s. The figures are medians, and the parentheses show the lowest and highest ratio. ${versionsOf(native)}\n` +
     `During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.`
   );
 }
