@@ -25,7 +25,7 @@ export interface StreamRecordJson {
   readonly bodyBase64: string | null;
 }
 
-/** A record that was read from a stream. A client's `follow` reads share the same object, so do not modify it. */
+/** A record that was read from a stream. Do not modify it: readers that follow the same stream get the same object. */
 export class StreamRecord {
   readonly seq: number;
   readonly timestampMs: number;

@@ -12,9 +12,9 @@ import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 
 /**
- * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. The cost is reported to the
- * node's socket throttle only once it adds up to this amount, because the throttle always allows a connection this much
- * per event-loop turn.
+ * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. The node's socket throttle
+ * never delays a connection for less work than this in one turn, so smaller amounts are added up before they are
+ * reported.
  */
 const WORK_STEP_BYTES = 32 * 1024;
 /** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */

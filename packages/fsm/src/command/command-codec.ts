@@ -313,8 +313,7 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, raise: reader.byte() !== 0, ...readAlarm(reader) };
     case "leaseGrant": {
       const ttlMs = reader.varint();
-      // A client-chosen id is present if more bytes follow. The format byte cannot signal the id, because a grant
-      // without an id is also tagged with log format 6 if its envelope has a user.
+      // The id that a client chose is optional, and is present if more bytes follow.
       if (reader.isAtEnd) return { kind, ttlMs };
       return { kind, ttlMs, chosen: { lease: reader.varint(), id: BigInt.asIntN(64, reader.wide()) } };
     }

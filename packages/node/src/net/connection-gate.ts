@@ -177,8 +177,8 @@ export class ConnectionGate {
       socket.once("close", () => clearTimeout(timer));
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
-      // This client also offered HTTP/1.1, but the client limit was reached after HTTP/2 had been chosen. Ask it to
-      // retry. Its next connection will use HTTP/1.1, where page requests do not count toward the limit.
+      // The limit on clients was reached after TLS had chosen HTTP/2. A client that also offered HTTP/1.1 is asked to
+      // retry. While the node is full, TLS then chooses HTTP/1.1, over which a page does not count as a client.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
       // For a gRPC client, just close the connection, so that it tries another node. After an error response it would
       // keep using this node.

@@ -63,7 +63,10 @@ export interface HeartbeatRequest extends Envelope<"heartbeatRequest"> {
 export interface HeartbeatResponse extends Envelope<"heartbeatResponse"> {
   /** Echoed from the request. It confirms this round and all earlier ones (R18). */
   readonly readRound: number;
-  /** The request's value, as a promise not to elect another leader for an election timeout, or 0 for none (R19). */
+  /**
+   * Echoes the request's `sentMicros`. By echoing it, the follower promises to elect no other leader until an election
+   * timeout has passed. A value of 0 makes no promise (R19).
+   */
   readonly sentMicros: number;
 }
 

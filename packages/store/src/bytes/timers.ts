@@ -36,8 +36,8 @@ const timing: { now: () => number } = nodePerformance;
 const inheritedNow = (Object.getPrototypeOf(timing) as Partial<typeof timing>).now ?? timing.now;
 
 /**
- * The monotonic clock. Fake timers replace the global `performance` and shadow `now` on the real one, so this
- * bypasses them. A test that only assigns `performance.now` wants to control this clock, and that still works.
+ * The monotonic clock. It reads the real time even under a test's fake timers, which replace both the global
+ * `performance` and the method `now`. If a test replaces only `performance.now`, this clock follows the replacement.
  */
 export const performance = {
   now(): number {
@@ -124,9 +124,10 @@ const ticking: { nextTick: Tick } = process;
 let knownNextTick: unknown = null;
 
 /**
- * Lets sockets work while `process.nextTick` is faked. Node's streams and `ws` look that function up at each use, so under a
- * fake no socket opens or closes. This sends their ticks to the real queue; the ticks of all other callers stay faked. It
- * changes only the fake clock, so nothing remains once the test restores its timers. Setting a timer here calls it too.
+ * Lets sockets work while `process.nextTick` is faked. Node's streams and `ws` look that function up at each use, so
+ * under a fake no socket opens or closes. This function sends their ticks to the real queue, and leaves all other ticks
+ * faked. It changes only the fake clock, so nothing remains once the test restores its timers. The timers in this
+ * module call this function themselves.
  */
 export function keepSocketsGoing(): void {
   const current: Tick & MaybeFake = ticking.nextTick;

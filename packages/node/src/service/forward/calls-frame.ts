@@ -39,7 +39,7 @@ export function callsFrame(
   return encodeForwardCalls({ hasLightClients, session, answeredBelow, writes: written, requests, users });
 }
 
-/** Encodes the request as a native frame, with this copy's id and its remaining time. */
+/** Encodes the request as a native frame. Each attempt to send it has a new id, and the time that is left. */
 export function requestFrame(call: RequestCall, nowMs: number): PackedFrame {
   const [, op, , ...fields] = call.request;
   return encodeRequests([[call.id, op, leftMs(call, nowMs), ...fields]]);
