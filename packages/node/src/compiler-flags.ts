@@ -3,7 +3,7 @@
 import { setFlagsFromString } from "node:v8";
 import { Periodic } from "./pace/periodic.js";
 
-/** Heavy load means at least 4,000 requests per second. A Kubernetes cluster typically sends a few hundred. */
+/** Heavy load means 1,000 requests in 250 ms. For comparison, Kubernetes typically sends a few hundred per second. */
 const CHECK_MS = 250;
 const HEAVY_PER_CHECK = 1_000;
 

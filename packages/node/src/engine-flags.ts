@@ -2,9 +2,9 @@ import { setFlagsFromString } from "node:v8";
 import { isMemoryTight } from "./settings/memory-limit.js";
 
 /**
- * Makes V8 run a full collection only once the heap has grown by 300%. A node's heap is small, and V8 counts new
- * buffers as growth. By default V8 would therefore collect every second under load, using a sixth of a follower's CPU.
- * The flag is not set in a small container, where the uncollected buffers would not fit.
+ * Makes V8 run a full garbage collection only once the heap has grown by 300%. V8 counts new buffers as heap growth,
+ * and a node's heap is small. With the default setting, a follower under load would collect every second and spend a
+ * sixth of its CPU time on it. The flag is not set in a small container, which has no room for the extra garbage.
  */
 const COLLECTOR_FLAGS = ["--heap-growing-percent=300"];
 

@@ -234,8 +234,8 @@ export class Node implements RunningNode {
 
   /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
   #formed(): void {
-    // Skip a second call, which happens if a peer's hello completes the cluster's formation during `listen`. Also skip
-    // a call during shutdown: the node then opens the group at its next start.
+    // This method runs twice if the cluster forms during `listen`, so ignore the second call. Ignore a call during
+    // shutdown too, because the node will open the group at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
     this.#transport.formed();
     this.#logger.info({ clusterId: this.#formation.record.clusterId }, "the cluster has formed");

@@ -69,7 +69,7 @@ export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}):
 /** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
 function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
-  // `unmarked` warns that a missing disk could be mistaken for a new, empty directory. With "resume" (neither --init
-  // nor --join), the node rejects an empty directory anyway, so the warning is left out.
+  // The `unmarked` warning says that the node would start empty if its disk were missing. That can happen only with
+  // --init or --join, so the warning is left out for "resume".
   return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];
 }

@@ -40,7 +40,7 @@ export class Audit {
     if (result.kind === "refused" && isDenial(result.code)) this.refused(login, denialOf(result));
   }
 
-  /** Logs every change. With a rate limit, an attacker could hide one change behind many others. */
+  /** Logs a change. These lines are not rate-limited, because an attacker could then hide one change among many. */
   changed(actor: Actor, change: AuthChange, isKnown: boolean): void {
     const line = `${isKnown ? "changed" : "may have changed"} the users: ${described(change)}`;
     this.#logger.info({ audit: change.kind, ...actor }, line);

@@ -144,8 +144,7 @@ export class Authority implements Authenticator {
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
-    // The audit log resolves the name to a user, so a name that matches no user is never logged. This matters because
-    // people sometimes type a password as the name.
+    // People sometimes type their password as the name, so the audit log shows only the names of existing users.
     this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
     return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
@@ -194,9 +193,9 @@ export class Authority implements Authenticator {
   }
 
   /**
-   * Builds the command for a change to users or roles. The state machine authorizes the command when it is applied. The
-   * extra check here only prevents non-root users from running the password hasher and from learning this node's
-   * settings through error messages.
+   * Builds the command for a change to users or roles. The state machine authorizes the command when it is applied.
+   * This method also checks for root, for two reasons: other users must not be able to run the password hasher, and
+   * they must not see error messages that reveal this node's settings.
    */
   async prepare(
     change: AuthChange,
@@ -225,8 +224,8 @@ export class Authority implements Authenticator {
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
     if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
-    // Tickets are checked only after a first catch-up with the leader. Catch up now, because the leader may be gone by
-    // the time the first ticket arrives.
+    // A node can check tickets only after it has caught up with a leader once. Do that now instead of when the first
+    // ticket arrives, because there may be no leader then.
     this.#tryAtMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }

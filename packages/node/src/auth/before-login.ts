@@ -2,9 +2,9 @@ import { needsUser } from "@raftkv/fsm";
 import type { Command, UsersView } from "@raftkv/fsm";
 
 /**
- * Returns true if the leader should reject a write as unauthenticated. The state machine would reject the write too,
- * but only after the write had taken up space in the log. A user number above `lastNumber` is not rejected, because the
- * leader may not have applied that user's creation yet.
+ * Returns true if the leader should reject a write because its user is anonymous or unknown. Rejecting the write early
+ * keeps it out of the log. A user number above `lastNumber` is let through, because it may belong to a new user whose
+ * creation the leader has not applied yet.
  */
 export function isUnauthenticated(user: number, users: UsersView | null): boolean {
   return users?.enabled === true && user <= users.lastNumber && users.rightsOf(user) === null;

@@ -23,8 +23,8 @@ export async function httpRefusal(
   const bySetting = options.statusAccess ?? "anybody";
   const need = listed === "setting" ? bySetting : (listed as AccessLevel);
   if (need === "anybody") return null;
-  // A node without a store, such as a witness, cannot check logins, but also has no data to protect. So it allows the
-  // request, unless --status-access requires a login.
+  // A node without a store, such as a witness, cannot check logins. It has no data to protect either, so it allows the
+  // request. If --status-access requires a login, however, such a node rejects the request.
   if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
   const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);

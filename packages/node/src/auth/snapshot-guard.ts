@@ -10,9 +10,10 @@ const MAY_BE_ON = unavailable(
 
 /**
  * Authorizes a snapshot request again once the snapshot is open, because permissions may have changed meanwhile (A2).
- * With authentication off, anybody may get a snapshot. But if users exist and no leader confirms that authentication is
- * still off, only root may. This member could have missed `auth enable`, and even an old snapshot contains the secret
- * keys that sign login tickets (A6).
+ *
+ * With authentication off, anybody may normally get a snapshot. However, a snapshot contains the secret keys that sign
+ * login tickets (A6), and this member may have missed an `auth enable`. If any user exists, a leader must therefore
+ * confirm that authentication is still off. Without that confirmation, only root gets the snapshot.
  */
 export async function snapshotRefusal(
   authority: Authority,

@@ -38,7 +38,7 @@ export function userOfTicket(
   return nowMs < bytes.readUIntBE(FIELD_BYTES, FIELD_BYTES) ? user : null;
 }
 
-/** The cluster ID is signed too, because a cluster restored from a backup has the same keys as the original. */
+/** The signature covers the cluster ID, so a cluster restored from a backup rejects the original's tickets. */
 function signature(key: Uint8Array, clusterId: string, head: Uint8Array): Buffer {
   return createHmac("sha256", key).update(head).update(clusterId).digest();
 }

@@ -10,11 +10,11 @@ interface Use {
 }
 
 /**
- * Tracks when each token of etcd's API was last used on this member, so that a token in use outlives its signed expiry
- * time. This is needed because etcd extends a token's lifetime on every use, so etcd's clients never renew a token.
+ * Keeps a token of etcd's API valid past its signed expiry time, as long as the token is in use on this member. etcd's
+ * clients rely on this and never renew a token, because etcd extends a token's lifetime on every use.
  *
- * The two maps (generations) approximate an LRU cache: when `#young` is full, it replaces `#old`, whose tokens are
- * evicted.
+ * The two maps (generations) approximate an LRU cache. When `#young` is full, the tokens in `#old` are evicted and
+ * `#young` becomes `#old`.
  */
 export class TokensInUse {
   readonly #ttlMs: number;

@@ -7,9 +7,9 @@ export interface RequestRefusal extends ReplyFacts {
   readonly message: string;
 }
 
-/** Long enough for a healthy disk to drain a full write budget. */
+/** The retry delay after OVERLOADED. A healthy disk stores the maximum backlog of writes within this time. */
 const OVERLOADED_RETRY_MS = 100;
-/** Long enough for another member to be elected. */
+/** The retry delay after NO_SPACE. It gives the cluster time to elect a leader that has free space. */
 const NO_SPACE_RETRY_MS = 100;
 
 export function notLeader(leader: LeaderHint | null): RequestRefusal {

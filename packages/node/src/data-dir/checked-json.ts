@@ -5,8 +5,8 @@ const CHECKSUM = /^sha256:[\da-f]{16}$/u;
 /**
  * Serializes `fields` as JSON, with a checksum on the same line as the opening brace.
  *
- * An older version of raftkv knows no checksums. When it rewrites the file, it copies the now stale checksum to a line
- * of its own. That layout lets `parseCheckedJson` distinguish such a file from a damaged one.
+ * The position of the checksum matters. An older version of raftkv may rewrite the file without updating the checksum,
+ * but it also moves the checksum to a line of its own. `parseCheckedJson` accepts a wrong checksum only in that layout.
  */
 export function checkedJson(fields: object): string {
   return `{ "checksum": "${checksumOf(fields)}",${JSON.stringify(fields, null, 2).slice(1)}\n`;
@@ -21,8 +21,8 @@ export function parseCheckedJson(text: string): { readonly fields: object; reado
   if (typeof parsed !== "object" || parsed === null) throw new Error("it is not a JSON object");
   const { checksum, ...fields } = parsed as Readonly<Record<string, unknown>>;
   if (checksum === checksumOf(fields)) return { fields, isChecked: true };
-  // Older versions wrote no checksum, so a file without one is accepted. A file whose field name `checksum` is damaged
-  // must not pass as such a file, so any value that looks like a checksum counts as one.
+  // A file without a checksum is accepted, because older versions wrote none. Damage to the field name `checksum` would
+  // make a file look like one of those. To catch such damage, look for a checksum in the other fields too.
   const hasOne = checksum !== undefined || Object.values(fields).some(looksLikeChecksum);
   if (hasOne && text !== `${JSON.stringify(parsed, null, 2)}\n`)
     throw new Error("its checksum does not match: it is damaged, or was edited");

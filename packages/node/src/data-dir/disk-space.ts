@@ -36,7 +36,8 @@ export interface SpaceThresholds {
 
 /**
  * Computes the thresholds. The node needs one whole log segment to store its term and vote, and a reserve for one
- * checkpoint. The reserve is capped at half of the file system, which is enough for LevelDB to rewrite all of its data.
+ * checkpoint. The reserve is capped at half of the file system, because with half of the disk free, LevelDB can rewrite
+ * all of its data.
  *
  * `admit` is above `append`, so that followers with disks of the same size can store whatever the leader accepted.
  * `spare` is higher still, which leaves time for a checkpoint to free space before writes are rejected.

@@ -54,7 +54,7 @@ export interface NodeRecord {
   readonly removed: boolean;
   /** Whether `force-new-cluster` was interrupted. If so, the log may lack the new configuration. */
   readonly unfinished: boolean;
-  /** If the directory was found to be an outdated copy, the evidence for that (R27). */
+  /** Set if this directory was found to be an outdated copy. The text describes the evidence (R27). */
   readonly olderCopy?: string | undefined;
 }
 

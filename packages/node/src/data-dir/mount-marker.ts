@@ -28,8 +28,8 @@ function pathsUpFrom(directory: string): readonly string[] {
 }
 
 /**
- * Returns `<dataDir>/wal` and its ancestors, except those that `dataDir` shares. These paths are checked separately
- * because the log may be on its own disk.
+ * Returns the paths at which a separate disk for the log may be mounted: `<dataDir>/wal` and its ancestors, with
+ * symbolic links resolved. `dataDir` and its own ancestors are left out.
  */
 function logOnlyPaths(dataDir: string): readonly string[] {
   const shared = pathsUpFrom(dataDir);
@@ -74,8 +74,8 @@ export function remarksOnMounts(dataDir: string, tables: MountTables = readMount
 }
 
 /**
- * For a cluster that `npm start` created, returns the directory in which that command ran, and its ancestors. These
- * paths need no markers, because the command can only be run there while their disks are mounted.
+ * If the node belongs to a cluster that `npm start` created, returns the directory in which `npm start` ran, and its
+ * ancestors. These paths need no markers: if one of them were unmounted, `npm start` could not be run there at all.
  */
 function pathsAboveLocalCluster(dataDir: string): readonly string[] {
   const cluster = dirname(dataDir);

@@ -58,9 +58,9 @@ function outputOf(fd: 1 | 2): LineOutput {
 }
 
 /**
- * Returns a non-blocking writer. Processes that share a pipe or socket also share its O_NONBLOCK flag, and Node.js
- * clears the flag when one of those processes exits or spawns a child. The writer therefore sets the flag before every
- * write. It uses an internal handle, because Node.js has no public API for the flag.
+ * Returns a non-blocking writer, which sets O_NONBLOCK before every write. Setting the flag once is not enough: all
+ * processes that share a pipe or socket share the flag, and any Node.js process among them clears it when it exits or
+ * spawns a child. The writer uses an internal handle, because Node.js has no public API for the flag.
  */
 function writerTo(fd: 1 | 2): WriteNow {
   const stream = fd === 1 ? process.stdout : process.stderr;

@@ -115,7 +115,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   raftGauge("raftkv_raft_term", "Current term", (group) => group.status.currentTerm);
   raftGauge("raftkv_raft_is_leader", "1 while this node leads", (group) => (group.leads ? 1 : 0));
   raftGauge("raftkv_raft_has_leader", "1 while this node knows of a leader", (group) =>
-    // A leader that halted because its replica diverged still names itself in `group.leader`. Report no leader then.
+    // If a leader halts because its replica has diverged, `group.leader` still names that node. Report 0 in that case.
     group.leader === null || (group.leader.name === source.node && !group.leads) ? 0 : 1,
   );
   raftGauge("raftkv_raft_commit_index", "Last committed index", (group) => group.status.commitIndex);

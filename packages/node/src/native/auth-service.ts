@@ -94,8 +94,8 @@ export class AuthService {
     };
     if (now === null || need === "anybody") serve();
     else if (!now.group.leads) {
-      // A follower may have outdated permissions, so it redirects the client unless authentication is off. Calling
-      // `serve` without a check would be unsafe: the request could be queued, and run once this node became the leader.
+      // A follower may have outdated permissions, so it redirects the client to the leader. It calls `serve` only if
+      // authentication is off, because `serve` may queue the request and run it unchecked after this node is elected.
       if (authority.users()?.enabled === false) serve();
       else requester.refused(requestId, notLeader(now.group.leader));
     } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();

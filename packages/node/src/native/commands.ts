@@ -84,8 +84,8 @@ export function commandOf(request: WriteRequest): Command {
 }
 
 /**
- * Returns the envelope that places a write in its session (F3). Idempotent writes get no sequence number, so their
- * results are not stored. Lease keep-alives and `sessionOpen` ignore the frame's session.
+ * Returns the envelope, which holds a write's session and sequence number (F3). An idempotent write gets no sequence
+ * number, because its result need not be stored for a retry. Lease keep-alives and `sessionOpen` get no session.
  */
 export function envelopeOf(
   request: WriteRequest | AuthChangeRequest,

@@ -44,7 +44,7 @@ const TOO_MANY_PINGS = "it sent too many pings";
 const FLUSH_BYTES = 1024 * 1024;
 /** Buffered frames are copied into one socket write, unless their average size exceeds this limit. */
 const JOINED_BYTES_MAX = 8 * 1024;
-/** While the total of all clients' unread replies is too high, a client with more than this has its reads refused. */
+/** When the node holds too many unread replies overall, it refuses reads from clients with more unread than this. */
 const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionHost {

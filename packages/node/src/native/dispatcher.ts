@@ -106,8 +106,8 @@ export class NativeDispatcher {
         );
         return;
       case Op.txn:
-        // A read-only transaction is normally served as a read. In a session it goes through the log, because a later
-        // write may name the transaction as its `predecessor`, the request that must be applied first (F3).
+        // A read-only transaction is normally served as a read. Within a session it goes through the log instead. A
+        // later write may name it as its `predecessor`, and that write can be applied only after the transaction (F3).
         if (session === null && request.predecessor === 0 && isReadOnly(request))
           this.#reads.serve(request, requester);
         else this.#write(request, session, requester);

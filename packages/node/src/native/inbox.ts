@@ -24,9 +24,9 @@ export interface InboxOptions {
   readonly limits: Limits;
   readonly scheduler: RequestScheduler;
   /**
-   * Serves a request, whose deadline has been reduced by its time in the queue. The request's single reply must be
-   * reported through `sent`. `pinsFrame` is true if the request holds views of a large frame and could keep that frame
-   * in memory long after the other requests in it have been answered.
+   * Serves a request. The time spent in the queue has already been subtracted from its deadline. The request's single
+   * reply must be reported through `sent`. `pinsFrame` is true if the request's keys and values point into a large
+   * frame, so that a slow request would keep the whole frame in memory.
    */
   readonly serve: (request: ClientRequest, session: SessionPlace | null, pinsFrame: boolean) => void;
   readonly refuse: (requestId: number, refusal: RequestRefusal) => void;
@@ -106,7 +106,7 @@ export class Inbox {
     this.#window.frameReceived(bytes.length);
     if (refused.length > 0) this.#window.beginThrottling();
     const bytesEach = bytes.length / (requests.length + refused.length);
-    // A frame that holds only writes is not pinned: all its writes are answered together, so none outlives the others.
+    // If a frame holds only writes, they are all answered together, so no single write keeps the frame in memory.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
     this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };

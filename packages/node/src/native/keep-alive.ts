@@ -79,8 +79,8 @@ export class KeepAlive {
       return { kind, why: `${kind} for ${Math.round(silentMs)} ms` };
     }
     if (silentMs * 2 < silenceMs) return null;
-    // No ping is sent while the client is still receiving earlier data. That progress shows that the client is alive,
-    // and on a slow link a ping would queue behind the data.
+    // If the client is still receiving earlier data, it is alive and needs no ping. On a slow link, a ping would only
+    // queue behind that data.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;
     else {
       this.#unansweredPings += 1;

@@ -41,7 +41,7 @@ export class LeaderLeaseService {
   }
 }
 
-/** Only the leader knows the time left on its lease, and it answers only after a majority confirms its leadership. */
+/** Only the leader knows the time left on the lease, so a majority must first confirm that this node leads. */
 function show(
   requestId: number,
   expiresAtMs: number,

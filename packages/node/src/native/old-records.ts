@@ -46,8 +46,8 @@ export class OldRecords {
     const data = readableData(this.#serving());
     const stream = data?.machine.streams.info(name) ?? null;
     if (data === null || stream === null || stream.keepMs === 0 || timestampMs === null) return;
-    // An append's timestamp is raised if necessary, so that timestamps in a stream never decrease. The stored timestamp
-    // is therefore at least `firstTimestampMs`.
+    // Timestamps in a stream never decrease, so an append that is older than `firstTimestampMs` is stored with a later
+    // timestamp. Use the later of the two to decide whether the records will be trimmed.
     if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
     const warned = this.#warned.get(requester) ?? new Set();
     if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;

@@ -42,9 +42,10 @@ export class NativeWatches {
 
   /**
    * Opens or cancels a watch. A request to open a watch waits in two cases:
-   * - The watch would be denied. This member first catches up with the leader, because the member's permissions may be
-   * outdated and clients treat a denial as final.
-   * - The watch starts at the current revision (`fromRevision` is 0). A restarted member first replays its log.
+   * - If the watch would be denied, this member first catches up with the leader. Its permissions may be outdated, and
+   *   clients treat a denial as final.
+   * - If the watch starts now (`fromRevision` is 0), a restarted member first replays its log. Otherwise the watch
+   *   would deliver the replayed writes as new events.
    *
    * The connection's later watch requests wait as well, so that they stay in order.
    */

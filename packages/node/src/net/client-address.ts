@@ -150,8 +150,8 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * A stopping node rejects new gRPC clients, which offer only HTTP/2. It still admits health probes and proxies, which
-   * offer both HTTP versions (`mayWantPages`).
+   * Admits an HTTP/2 connection. A stopping node rejects new gRPC clients but still admits health probes and proxies.
+   * `mayWantPages` tells them apart: only probes and proxies offer HTTP/1.1 as well.
    */
   admitHttp2(socket: Socket): boolean {
     return (!this.#isStopping || this.mayWantPages(socket)) && this.admit(socket);
@@ -242,9 +242,9 @@ export class ClientAddress implements Entrance {
   }
 
   /**
-   * Chooses among the ALPN protocols that a client offers. As in etcd, HTTP/2 is preferred, because a gRPC proxy offers
-   * both versions but needs HTTP/2. Health probes also offer both. Once the client limit is reached, HTTP/1.1 is chosen
-   * so that probes still work: a page request over HTTP/1.1 does not count toward the limit.
+   * Chooses among the ALPN protocols that a client offers. If both HTTP versions are offered, HTTP/2 is normally
+   * chosen, as in etcd, because a gRPC proxy needs it. At the client limit, HTTP/1.1 is chosen instead. A page request
+   * over HTTP/1.1 does not count as a client, so health probes still work then.
    */
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
     const hasHttp2 = offered.includes("h2");

@@ -177,8 +177,8 @@ export class ConnectionGate {
       socket.once("close", () => clearTimeout(timer));
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
     else {
-      // The limit on clients was reached after TLS had chosen HTTP/2. A client that also offered HTTP/1.1 is asked to
-      // retry. While the node is full, TLS then chooses HTTP/1.1, over which a page does not count as a client.
+      // The client limit was reached after the TLS handshake had chosen HTTP/2. If the client also offered HTTP/1.1,
+      // ask it to reconnect. A full node chooses HTTP/1.1 in the next handshake, and can then still serve pages.
       if (entrance.mayWantPages(socket)) refuseUpgrade(socket, GOAWAY_RETRY_ALL);
       // For a gRPC client, just close the connection, so that it tries another node. After an error response it would
       // keep using this node.
@@ -275,8 +275,8 @@ export class ConnectionGate {
 
   #left(socket: Socket): void {
     this.#waiting.delete(socket);
-    // Subtract all of the socket's requests here. `#answered` would miss some, because when a socket closes, Node.js
-    // emits "close" only on the first of its pipelined responses.
+    // Subtract all of the socket's requests here. `#answered` runs on a response's "close" event, but when a socket
+    // closes, Node.js emits that event only for the first of the pipelined responses.
     this.#requests -= this.#active.get(socket)?.requests ?? 0;
     this.#active.delete(socket);
   }

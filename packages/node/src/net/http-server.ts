@@ -16,10 +16,10 @@ class Request extends IncomingMessage {
   declare private offered: boolean | null;
 
   get upgrade(): boolean {
-    // After the socket has been closed, the request is reported as an upgrade. That is the only way to stop Node.js
-    // from parsing the pipelined requests that it has already read (C5).
+    // Node.js keeps parsing pipelined requests that it has already read, even after the socket is destroyed (C5). Only
+    // an upgrade stops the parser, so report one.
     if (this.socket.destroyed) return true;
-    // Node.js also treats CONNECT as an upgrade. CONNECT has no `upgrade` header, so the default keeps it an upgrade.
+    // CONNECT must stay an upgrade, as Node.js expects. It has no `upgrade` header, so it passes through this default.
     const { upgrade = "websocket" } = this.headers;
     return this.offered === true && upgrade.toLowerCase() === "websocket";
   }

@@ -2,13 +2,13 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 
 /**
- * Returns true if an upgrade request has a body, which a WebSocket handshake never has. While such a body is
- * incomplete, Node.js 26 passes a wrapper stream instead of the socket. The wrapper does not count bytes, so it would
- * bypass the limits that depend on byte counts (C7).
+ * Returns true if an upgrade request has a body, which a WebSocket handshake never has. Such a request must be
+ * rejected. While its body is incomplete, Node.js 26 hands over a wrapper stream instead of the socket. The wrapper
+ * does not count bytes, so the node could not enforce its byte limits on the connection (C7).
  */
 export function hasBody({ headers, socket }: IncomingMessage, handedOver: Duplex): boolean {
-  // A wrapper stream proves that there is a body. The headers may not show it, because Node.js omits the end of a very
-  // long header list from `headers`.
+  // A wrapper stream proves that there is a body. Checking `headers` alone is not enough, because Node.js truncates a
+  // very long header list.
   if (handedOver !== socket) return true;
   return headers["transfer-encoding"] !== undefined || Number(headers["content-length"] ?? 0) !== 0;
 }

@@ -25,7 +25,7 @@ export interface Survivor {
   /** The index of the last entry in the survivor's log. */
   readonly lastIndex: number;
   readonly lastTerm: number;
-  /** The index up to which this directory proves that entries were committed. */
+  /** The highest index that is known to be committed, judging by this directory alone. */
   readonly committedIndex: number;
   /** The store's revision at `committedIndex`. */
   readonly revision: number;
@@ -63,9 +63,7 @@ export async function forceNewCluster(
   }
 }
 
-/**
- * Checks that the current user owns the log. Otherwise the command would create a segment that the node cannot read.
- */
+/** Checks that the current user owns the log. The node could not read a log segment created by another user. */
 export function demandOwner(dataDir: string): void {
   // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
   const log = statOf(join(dataDir, "wal"));

@@ -35,7 +35,7 @@ export interface RestoreOptions {
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
   /** The number of revisions to skip, so that no revision that clients of the old cluster have seen is reused. */
   readonly bumpRevision: number;
-  /** Makes reads and watches of older revisions fail, so that clients do not assume they can resume where they were. */
+  /** Marks all older revisions as compacted, so that a client cannot resume a read or watch from the old cluster. */
   readonly markCompacted: boolean;
   /** Suspends expiry, trimming and age-based compaction until the operator resumes them. */
   readonly holdExpiry?: boolean;

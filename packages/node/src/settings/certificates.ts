@@ -53,9 +53,9 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
     key: keyPem,
     ...(ca === null ? {} : { ca: certificatesIn(ca) }),
     minVersion: "TLSv1.2",
-    // Session tickets are disabled so that every connection is verified against the current CA. With tickets, Node.js
-    // would trust a resumed session that has no certificate. Long-lived connections gain little from tickets anyway.
-    // Renegotiation is disabled because in TLS 1.2 it can replace the verified certificate.
+    // Session tickets are disabled so that every connection is verified against the current CA. Node.js would trust a
+    // session resumed from a ticket even without a certificate. Disabling tickets costs little, as connections are
+    // long-lived. Renegotiation is disabled because in TLS 1.2 it can replace the verified certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
   return { certificate, contextOptions, context: contextOf(cert, contextOptions) };

@@ -7,8 +7,8 @@ import { holdsData } from "./holds-data.js";
 
 // Rejects paths that contain quotes, variables or similar mistakes. A shell removes quotes and expands variables, but
 // env files, systemd units and YAML may not. Taken literally, such a path names the wrong directory, where --init would
-// create an empty cluster. Stripping the quotes is not safe either, because an earlier start may have stored data under
-// the literal name.
+// create an empty cluster. The path is not corrected automatically, because an earlier start may already have stored
+// data under the literal name.
 
 export interface Surroundings {
   /** The base for relative paths. It defaults to the process's working directory. */
@@ -119,7 +119,8 @@ export function directoryPath(given: Given, around: Surroundings): string {
   if (text !== "" && holdsData(literal)) return literal;
   const path = meantPath(given, "a directory", around);
   if (holdsData(path)) return path;
-  // If a directory with the untrimmed name exists, it may be the intended mount point. Fail instead of trimming.
+  // The path was given with trailing whitespace, and a directory with exactly that name exists. That directory may be
+  // the intended mount point, so fail instead of using the trimmed path.
   if (literal !== path && existsSync(literal)) {
     const end = characterName(text.at(-1) ?? "");
     throw new ConfigurationError(setting, text, `the plain path of a directory: this one ends with ${end}`);

@@ -20,9 +20,8 @@ const TIGHT_BYTES = 512 * MIB;
 const TIGHT_SHARE_MAX = 1 / 16;
 
 /**
- * Returns the memory limit of this process's cgroup (v1 or v2), or Infinity. Node.js is documented to report 0 if there
- * is no limit. In an unlimited cgroup it reports 2^64 or nearly 2^63 instead, which is large enough to be returned as
- * is.
+ * Returns the memory limit of this process's cgroup (v1 or v2). If there is no limit, Node.js reports either 0, which
+ * is mapped to Infinity, or a huge number (2^64 or nearly 2^63), which has the same effect as Infinity.
  */
 function limitBytes(): number {
   const bytes = process.constrainedMemory();

@@ -60,7 +60,7 @@ export const MEMBERS_ALLOWED =
   `NAME=HOST:PORT,… for at most ${MEMBERS_MAX} members with each name and each address once, none of them 0.0.0.0 or [::], as in n1=127.0.0.1:7501,n2=127.0.0.1:7502; ` +
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
 const WITNESS_SUFFIX = "/witness";
-/** The default `--max-value-bytes` of 0.1.0. It is used if `--max-frame-bytes` is too small for today's default. */
+/** The default `--max-value-bytes` of 0.1.0. It applies if the current default would not fit `--max-frame-bytes`. */
 const RELEASED_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {

@@ -42,8 +42,8 @@ function clientFiles(settings: Settings): CertificateFiles | null {
   }
   if (isAuthOn && ca === null)
     throw missing("trustedCaFile", `the CA of which ${wanting} wants clients to show a certificate`);
-  // A CA suggests that clients should be verified. Require an explicit --client-cert-auth, true or false, so that
-  // forgetting the flag does not silently admit every client.
+  // An operator who gives a CA probably wants clients to be verified. Require an explicit --client-cert-auth, true or
+  // false, so that forgetting the flag does not silently admit every client.
   if (ca !== null && settings.given("clientCertAuth") === null)
     throw missing("clientCertAuth", `true or false, whether clients must show one of ${ca.setting}`);
   return { who: "clients", ...pairOf("certFile", cert, "keyFile", key), ca: isAuthOn ? ca : null };

@@ -16,10 +16,11 @@ class Branch<Item> {
 }
 
 /**
- * A queue of password checks that is served round-robin at three levels: among client addresses, then between an
- * address's suspect and other logins, then among user names. A client that guesses passwords can delay a login from
- * another address by only one check. It can delay a login from its own address by about one check for each connection
- * that it opens (A7).
+ * A queue of password checks that keeps a password guesser from starving other logins (A7). Client addresses take
+ * turns. Within an address, suspect and non-suspect logins take turns, and within each of those groups, user names do.
+ *
+ * A guesser therefore delays a login from another address by only one check. A login from the guesser's own address
+ * waits for about one check per connection that the guesser opens.
  */
 export class FairQueue<Item extends Queued> {
   readonly #sizeMax: number;

@@ -61,9 +61,9 @@ export class Passwords {
   readonly #yielding: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
-   * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. The
-   * cache is checked only when a login reaches the front of the queue, so that an attacker cannot use the cache to test
-   * guesses without waiting.
+   * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. A
+   * login must still wait in the queue before the cache is checked. Otherwise an attacker could test guesses against
+   * the cache at full speed.
    */
   readonly #proven = new WeakMap<Secret, Buffer>();
   readonly #hadWrongPassword = new WeakSet<object>();
@@ -125,7 +125,7 @@ export class Passwords {
     const own = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
     // While authentication is off, any client can list the users, so timing need not hide which ones exist.
     if (own === null && !users.enabled) return null;
-    // Empty passwords are filtered out. They must never match, even though version 0.2.0 could store a hash of one.
+    // An empty password must never match. It is filtered out here, because version 0.2.0 may have stored its hash.
     const forms = [password, legacyForm]
       .filter((form) => form !== null)
       .filter((form) => !isEmptyPassword(form));
@@ -160,8 +160,8 @@ export class Passwords {
   }
 
   /**
-   * Returns the stored hash that takes longest to compute. Every failed login is made to take that long. Otherwise an
-   * attacker could tell from the response time that a user with a cheaper or costlier hash exists (A7).
+   * Returns the stored hash that takes longest to compute. `#check` makes every failed login take as long as this hash,
+   * so that the response time does not reveal whether the user exists (A7).
    */
   #standIn(users: UsersView): string {
     const known = this.#costliest.get(users);

@@ -51,7 +51,7 @@ export function workOf(hash: string): number {
   return 2 ** ln * r * p;
 }
 
-/** Returns a setting whose hashing time is that of `costly` minus that of `cheap`, or null if that is about 0. */
+/** Returns a setting that takes as long to hash as `costly` minus `cheap`, or null if the two take about as long. */
 export function settingForDifference(costly: string, cheap: string): string | null {
   const setting = parse(costly);
   const p = Math.round(setting.p * (1 - workOf(cheap) / workOf(costly)));
