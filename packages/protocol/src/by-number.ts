@@ -5,9 +5,10 @@ const SPREAD = 0x9e37_79b1;
 /**
  * A hash map from ids to short-lived objects such as in-flight requests. It uses linear probing.
  *
- * V8's `Map` would keep such objects alive for seconds. A `Map` allocates a new table whenever deleted entries fill the
- * current one, and the old table points to the new one. An old table that has reached the old generation keeps all
- * later tables and their contents alive until a full GC. With 256 puts in flight, a minor GC then takes 18 ms, not 2.
+ * V8's `Map` would keep deleted objects alive for seconds. After many deletions, a `Map` moves to a new table, and the
+ * abandoned table points to the new one. If an abandoned table is in the old generation, only a full GC frees it, and
+ * until then it keeps every later table and its objects alive. With 256 puts in flight, this slows a minor GC from 2 ms
+ * to 18 ms.
  */
 export class ByNumber<T extends object> {
   #numbers = new Float64Array(SLOTS_MIN);

@@ -1,6 +1,6 @@
 import { AUTH_ERRORS } from "./auth/auth-errors.js";
 
-/** The numeric details that an error can carry. Each code has at most one, so they share a field on the wire. */
+/** The numeric details that an error can carry. Each code has at most one, so one wire field serves for all. */
 export type ErrorFact = "floor" | "revision" | "lease" | "version";
 
 export interface ErrorKind {
@@ -353,9 +353,9 @@ export type ErrorCode = keyof typeof ERRORS;
 export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
 
 /**
- * These codes are sent as INVALID_ARGUMENT, with their 1-based position in this list as the numeric detail. They get no
- * wire numbers of their own, because an old client closes the connection on an unknown number. Old clients simply
- * ignore the detail of INVALID_ARGUMENT.
+ * An old client closes the connection if it receives an unknown error number, so these codes have no number of their
+ * own. Each is sent as INVALID_ARGUMENT, with its 1-based position in this list as the numeric detail. A new client
+ * recovers the real code from that detail, and an old client ignores the detail.
  */
 export const MARKED_CODES: readonly ErrorCode[] = [
   "UNKNOWN_GROUP",

@@ -25,8 +25,8 @@ export class LinkProgress {
   #left = 0;
 
   /**
-   * Returns whether a write backlog has shrunk since the last call. A write that completes at once is not progress,
-   * because the OS buffers it even if the peer is dead.
+   * Returns whether data that was waiting at the last call has since been sent, at least in part. A write that never
+   * had to wait is not progress, because the OS accepts such a write even if the peer is dead.
    */
   hasMoved(stream: ByteCounts): boolean {
     const { bytesWritten = 0, writableLength = 0 } = stream;

@@ -67,7 +67,8 @@ export interface PutExtra {
   /** Whether to keep the current lease or expiry time. The key must exist. */
   readonly keepLease: boolean;
   /**
-   * Allows a key that looks like a stream's chunk key, as long as that stream does not exist. Imports set this flag.
+   * A put is normally rejected if its key has the form in which streams store their records. This flag allows such a
+   * key, as long as no stream of that name exists. Imports set this flag.
    */
   readonly anyKey: boolean;
 }

@@ -125,9 +125,9 @@ export class Caller {
 }
 
 /**
- * Runs the read, and returns any `StatusError` as a result instead of throwing it. The node checks the leader's lease
- * only after a read has returned (R19). An error such as "compacted" could come from stale data, so the error must pass
- * the lease check like any other result.
+ * Runs the read, and returns any `StatusError` as a result instead of throwing it. The node confirms that a result is
+ * not stale by checking the leader's lease, but a thrown error would skip that check (R19). Errors need the check too,
+ * because an error such as "compacted" can be caused by stale data.
  */
 function runCatching<Result>(
   spec: ReadSpec<Result>,

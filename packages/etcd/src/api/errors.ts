@@ -78,7 +78,9 @@ export function refuse(status: Status): never {
   throw new StatusError(status);
 }
 
-/** Translates a node error to a gRPC status. "No leader" is reported only if the request had no effect. */
+/**
+ * Translates a node error to a gRPC status. Only errors that guarantee the request had no effect can become NO_LEADER.
+ */
 export function statusOf(
   { code, message }: { readonly code: string; readonly message: string },
   hasLeader: boolean,

@@ -8,9 +8,9 @@ import { NOT_FOR_LEARNER, NO_LEADER } from "./errors.js";
 import type { LocalMember } from "./local-member.js";
 
 /**
- * A stream with the `hasleader` header fails with "no leader" only after this many election timeouts without a leader,
- * because etcd's Go client gives up a watch on that error. New streams get the same grace period: when a leader dies,
- * its clients reconnect to the other members while the election is still in progress.
+ * The grace period, in election timeouts, before a stream with the `hasleader` header fails with "no leader". etcd's Go
+ * client gives up a watch on that error, so an ordinary election must not cause it. New streams get the grace period
+ * too, because the clients of a dead leader reconnect to other members during the election.
  */
 const ELECTIONS_WITHOUT_LEADER = 3;
 const CHECK_INTERVAL_MS = 250;

@@ -18,7 +18,7 @@ export function guardLogin(member: LocalMember, route: Route): Route {
   // If the operator restricts the node's own status to root, etcd's Status call is restricted too.
   const isRootOnly = route.method === Maintenance.Status && member.node.options.statusAccess === "root";
   const listed = isRootOnly ? "root" : (needs[route.method.path] ?? "root");
-  // Anybody may open a watch stream, because etcd rejects individual watches and keeps the stream open.
+  // A watch stream is never rejected here. As in etcd, permissions are checked later, for each watch on the stream.
   const need = route.method === Watch.Watch ? "anybody" : listed;
 
   const refusalOf = ({ login, proof }: Identity): Status | null => {

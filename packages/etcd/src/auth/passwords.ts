@@ -23,8 +23,8 @@ export function newPasswordOf(request: {
 }
 
 /**
- * Returns the password's bytes. raftkv 0.2.0 replaced invalid UTF-8 with U+FFFD before hashing, so `legacyForm` is the
- * password with that replacement, or null if it makes no difference.
+ * Returns the bytes of a password given at login. raftkv 0.2.0 replaced invalid UTF-8 with U+FFFD before hashing, so a
+ * hash that it stored matches only the altered password, `legacyForm`. If nothing is replaced, `legacyForm` is null.
  * @throws {StatusError} if the password is too long.
  */
 export function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {

@@ -89,7 +89,6 @@ export class GrpcStream<Request, Response> {
     if (this.#stream.writable) this.#stream.write(Buffer.concat([head, message]));
   }
 
-  /** Tells the server that no more requests follow. */
   end(): void {
     this.#stream.end();
   }
@@ -115,7 +114,7 @@ export class GrpcStream<Request, Response> {
     let neededBytes = HEAD_BYTES;
     try {
       for (;;) {
-        // The stream's error listener has already recorded the status.
+        // A stream error just ends the loop. The error listener has recorded it in `#status`, which is thrown below.
         const { value: chunk } = await chunks.next().catch(() => ({ value: undefined }));
         if (chunk === undefined) break;
         unread.push(chunk);

@@ -103,8 +103,8 @@ function leaderResponse(member: LocalMember, entry: Entry, revision: number) {
 async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const sendLeader = (entry: Entry, revision: number): boolean =>
     call.send(leaderResponse(caller.member, entry, revision));
-  // This is a separate function so that `entries` can be collected while the loop below waits. Each entry keeps the
-  // buffer of a whole range read in memory (C7).
+  // Each entry keeps the buffer of a whole range read in memory, and the loop below may wait for a long time. Reading
+  // in a separate function lets `entries` be garbage-collected during that wait (C7).
   const sendCurrentLeader = async () => {
     const { entries, revision } = await readQueueEnds(caller, prefix);
     const [first] = entries;

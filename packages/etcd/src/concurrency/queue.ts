@@ -76,7 +76,7 @@ export async function withWaiter<Result>(
   }
 }
 
-/** Creates the key if it is missing. Returns no buffers, because a waiter could keep them in memory for days (C7). */
+/** Creates the key if missing. The result has no buffers, since a waiter could pin them in memory for days (C7). */
 async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
   const get: TxnGet = { ...EVERYTHING, kind: "get", range: singleKey(key) };
   const then = [checkedPut(caller, key, value, lease)];
@@ -161,7 +161,7 @@ export async function watchUntil(
       if (finish !== null && events.some(isLast)) end();
     },
     compacted: end,
-    // The caller's next read will report the denial.
+    // Stop waiting. The caller then reads the queue again, and that read fails with the permission error.
     denied: end,
   });
   // A node sends no events while it repairs its store, so stop waiting. The caller's next read then fails, and the

@@ -18,7 +18,8 @@ export function gatewayCallOf(
     answerError(response, { code, message }, httpStatus);
     return null;
   };
-  // Reject browsers. Otherwise any web page could use its visitor's network access and certificate.
+  // Reject browsers, which send `Origin`. Otherwise any web page could call this API through a visitor's browser, with
+  // the visitor's network access and client certificate.
   if (request.headers.origin !== undefined)
     return refuse(403, STATUS.permissionDenied, "requests from web pages are not served");
   if (served === undefined) return refuse(404, STATUS.notFound, "Not Found");

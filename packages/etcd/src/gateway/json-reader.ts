@@ -7,8 +7,8 @@ const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
 /**
- * A comma counts as this fraction of a part toward `DecodeLimits.parts`. The limit is meant for list elements and
- * nested messages, but most commas only separate an object's fields.
+ * `DecodeLimits.parts` limits the number of list elements and nested messages. The scanner estimates list elements by
+ * counting commas. Most commas only separate an object's fields, so a comma counts as a quarter of a part.
  */
 const PARTS_OF_COMMA = 1 / 4;
 const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
@@ -80,8 +80,8 @@ export class JsonReader {
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
       .join('"');
-    // Decoding turns invalid UTF-8 into U+FFFD, so an invalid password could match a real one that contains U+FFFD. To
-    // prevent that, replace U+FFFD with a lone surrogate, which is never accepted in a password.
+    // Decoding turns invalid UTF-8 into U+FFFD, so a password with invalid bytes could match a real password that
+    // contains U+FFFD. To prevent that, U+FFFD is replaced with a lone surrogate, which no password may contain.
     const text = isUtf8(bytes.subarray(0, this.#at)) ? decoded : decoded.replaceAll("\uFFFD", "\uD800");
     this.#bytes.drop(this.#at);
     this.#at = 0;

@@ -2,9 +2,7 @@ import type { Socket } from "node:net";
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 
-/**
- * After this many election timeouts, calls are served even without a leader, since calls like Status need no leader.
- */
+/** Connections wait for a leader for at most this many election timeouts, since calls like Status need none. */
 const ELECTIONS_MAX = 3;
 
 type Times = Pick<ResolvedNodeOptions, "electionTimeoutMs" | "requestTimeoutMs">;

@@ -23,8 +23,8 @@ function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
 }
 
 /**
- * Checks each field of a decoded request against its size limit. Byte fields are copied, so that no service pins a
- * socket chunk or a decompressed message (C7). The fields come from the schema, so new calls need no code here.
+ * Checks each field of a decoded request against its size limit, and adds up the request's memory. Byte fields are
+ * copied, because a view would keep a whole socket chunk or decompressed message in memory (C7).
  */
 export class KeptRequest {
   bytes = 0;

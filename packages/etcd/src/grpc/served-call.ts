@@ -18,8 +18,8 @@ const STREAM_UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 export const CALL_WORK_BYTES = 8 * 1024;
 
 /**
- * When a call is canceled, a timer releases its request's memory charge after the request timeout. A request smaller
- * than this is not worth a timer, so its charge is released at once.
+ * A canceled request may stay in the node's queues, so its memory stays charged to the connection until the request
+ * timeout. That takes a timer. A request below this size is not worth a timer, and its charge is released at once.
  */
 const LINGERING_BYTES_MIN = 4 * 1024;
 

@@ -12,15 +12,14 @@ import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "./status.js";
 import type { Status } from "./status.js";
 
 /**
- * A connection's CPU cost ("work") is measured as an equivalent number of received bytes. The node's socket throttle
- * never delays a connection for less work than this in one turn, so smaller amounts are added up before they are
- * reported.
+ * The node throttles a connection by its CPU cost ("work"), measured as an equivalent number of received bytes. Work is
+ * added up and reported only once it reaches this amount, because less would never trigger the throttle.
  */
 const WORK_STEP_BYTES = 32 * 1024;
 /** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */
 const USUAL_WAITING_CALLS = 2048;
 const WAITING_WORK_BYTES = 2048;
-/** While all clients together have too much unread data, this limit on `backlogBytes` replaces the usual one. */
+/** The stricter limit on `backlogBytes` that applies while all clients together have too much unread data. */
 const CROWDED_BACKLOG_BYTES = 64 * 1024;
 
 export const CANCELED: Status = { code: STATUS.canceled, message: "context canceled" };
@@ -68,7 +67,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     socket.once("close", () => this.#closed());
   }
 
-  /** The unsent bytes whose producers cannot be slowed down any more, such as those of finished responses. */
+  /** The unsent bytes that backpressure cannot limit, such as those of responses that are already complete. */
   protected abstract readonly backlogBytes: number;
 
   get isAnswering(): boolean {

@@ -23,7 +23,7 @@ export interface Status {
   readonly message: string;
 }
 
-/** A handler may throw this error instead of calling `fail`. */
+/** A handler may throw this error instead of calling `Call.fail`. */
 export class StatusError extends Error implements Status {
   override readonly name = "StatusError";
   readonly code: number;

@@ -24,7 +24,10 @@ import type { StreamCount } from "./streams.js";
 
 /** The stream windows already bound memory, so the connection window only needs to be large enough not to stall. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
-/** Reading pauses when this much output is unsent, because headers and acknowledgements are not flow-controlled. */
+/**
+ * Reading pauses when this much output is unsent. Flow control does not cover headers and acknowledgements, so a client
+ * that sends frames but never reads could otherwise make the output grow without limit.
+ */
 const UNSENT_BYTES_MAX = 2 * SOCKET_BYTES_MAX;
 /** The fixed CPU cost of one frame, for throttling. The unit is the cost of one payload byte. */
 const FRAME_WORK_BYTES = 128;
@@ -210,8 +213,8 @@ export class Http2Connection {
     this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
     if (this.#hasEnded) return false;
     if (this.#mayRead) return true;
-    // Record the pause now. More complete frames may be buffered, and `#read(null)` processes them only if `#isPaused`
-    // is set.
+    // Pause now, while frames may still be buffered. When reading is allowed again, `#read(null)` processes those
+    // frames only if it finds `#isPaused` set.
     this.#pauseOrResume();
     return false;
   };

@@ -6,8 +6,8 @@ const WAIT_MS_MAX = 20;
 
 /**
  * Acknowledges a client's pings. gRPC clients ping after almost every response to size their windows, and a separate
- * write for each acknowledgement would cost as much as a call. A ping that follows a response is therefore acknowledged
- * together with the next frames. Other pings are acknowledged immediately.
+ * socket write for each acknowledgement would cost as much as a call. If a ping follows a response, its acknowledgement
+ * therefore waits up to WAIT_MS_MAX to share the next write. Other pings are acknowledged immediately.
  */
 export class PingAnswers {
   readonly #writer: FrameWriter;

@@ -9,11 +9,11 @@ export const SOCKET_BYTES_MAX = 512 * 1024;
 /** `write` signals backpressure once a stream has this much queued. */
 const QUEUE_BYTES_MAX = 64 * 1024;
 /**
- * A client's control frames are rate-limited by `ControlBudget`. Each DATA frame that we send adds this many frames to
- * the budget: two window updates, a ping and one spare.
+ * `ControlBudget` limits how many control frames a client may send. A client normally reacts to a DATA frame with two
+ * window updates and a ping, so each DATA frame that we send adds those three to the budget, plus one spare.
  */
 const CONTROL_FRAMES_FOR_DATA = 4;
-/** Each finished response adds this many frames to the budget: a late request frame and a reset. */
+/** A finished response adds two frames to the budget, as the client may still send a request frame and a reset. */
 const CONTROL_FRAMES_FOR_END = 2;
 /**
  * A DATA frame smaller than this adds nothing to the budget, unless the frame completes a write. Without this minimum,

@@ -89,8 +89,8 @@ function comparesOf(request: CompareRequest): Compare[] {
   if (target === null) return settled(request.result === COMPARE_RESULT.EQUAL);
   if (range !== null && target === "lease" && (relation === "=" || relation === "!=" || operand > 0))
     return [{ range, target, relation, operand: leaseNumberOf(operand) }];
-  // In two cases the outcome is known without reading any key. An empty range is compared as if it held the number 0. A
-  // negative operand is below every stored number, so comparing it with 0 gives the same outcome.
+  // Two cases need no keys, because their outcome is that of comparing 0 with the operand. In an empty range, the
+  // target counts as 0. With a negative operand, every stored number is greater than the operand, just as 0 is.
   if (range === null || operand < 0) return settled(holdsForZero(relation, operand));
   return [{ range, target, relation, operand: clamped(Number(operand)) }];
 }

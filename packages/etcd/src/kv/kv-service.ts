@@ -159,7 +159,7 @@ async function txn(
     : answered);
 }
 
-/** Reports that a write succeeded but its response failed. After an ordinary error, the client would write again. */
+/** Reports that a write succeeded but its response failed. An ordinary error would make the client repeat the write. */
 function refuseAfterWrite(member: LocalMember, revision: number, error: unknown): never {
   const { message } = statusOfFailure(member, error);
   const text = `the request was carried out at revision ${revision}, but its response could not be sent: ${message}`;

@@ -68,9 +68,9 @@ export class SplitTxn {
   }
 
   /**
-   * Chooses which reads to serve from history, and whether at the revision before or after the transaction. If the
-   * transaction writes to a read's range both before and after the read, then no revision shows the state that the read
-   * must see. Such a read is not deferred.
+   * Chooses the revision at which each read is served from history. A read uses the revision before the transaction if
+   * no earlier operation writes to its range, or else the revision after the transaction if no later operation does. If
+   * writes both precede and follow the read, neither revision is right, so the read stays in the transaction.
    */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));

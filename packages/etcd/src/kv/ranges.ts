@@ -38,8 +38,8 @@ interface Job {
   /** The memory used by the earlier ranges of the same response. */
   readonly bytesBefore: number;
   /**
-   * False until the first page has been read. If memory is short after the first page, the job discards that page. If
-   * memory is short after a later page, the job keeps its pages while it waits.
+   * False until the first page has been read. While this is false, a job that is short of memory discards its page and
+   * starts over later. Once this is true, the job keeps its pages while it waits for memory.
    */
   isAdmitted: boolean;
 }

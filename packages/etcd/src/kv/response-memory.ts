@@ -9,9 +9,9 @@ export interface Reservation {
 }
 
 /**
- * Bounds the total memory of range responses (C7). A response is read from the store in pages. Its encoding starts with
- * its length, so it must be built completely before it is sent. When memory is short, the oldest response keeps growing
- * while the others wait.
+ * Bounds the total memory of range responses (C7). A response is read from the store in pages, and all pages stay in
+ * memory until the last is read, because the encoded response starts with its total length. When memory is short, only
+ * the oldest response may read more pages, and the others wait.
  *
  * Every response may read its first page, so small responses never wait. A response that has to wait for its second
  * page discards the first, because thousands of waiting calls could otherwise hold a page each.
@@ -44,8 +44,8 @@ export class ResponseMemory {
   mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
     if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
-    // The oldest response waits only for finished responses to be sent. Waiting for the memory of unfinished responses
-    // would deadlock, because those are themselves waiting for the oldest.
+    // The oldest response counts only the memory of finished responses, which is freed once they are sent. Counting
+    // unfinished responses would deadlock, because they are themselves waiting for the oldest.
     return this.#finishedBytes <= this.#answerBytesMax;
   }
 

@@ -47,7 +47,7 @@ export class KeepAlives {
     };
   }
 
-  /** Waits for the lease's pending renewal. As in etcd, a revoke must not overtake a renewal and make it fail. */
+  /** Waits until the lease's pending renewal is answered, so that a later revoke cannot overtake it (as in etcd). */
   async whenAnswered(id: Id): Promise<void> {
     const renewal = this.#unanswered.get(id);
     if (renewal !== undefined) await new Promise<void>((resolve) => renewal.onAnswered.push(resolve));

@@ -68,8 +68,8 @@ async function timeToLive(
   const reply = await caller.askLeader(leaseTimeToLiveRequest(1, 0, lease, false));
   if (reply.op === REPLY_ERROR && reply.code === "LEASE_NOT_FOUND") return { TTL: -1 };
   const { remainingMs, ttlMs } = caller.expect(Op.leaseTimeToLive, reply);
-  // In etcd, a new 10 s lease already reports a TTL of 9, because some time has passed and etcd rounds down. Here
-  // `remainingMs` can be exactly 10,000, so `ceil - 1` is used instead of `floor`, to report 9 in that case too.
+  // etcd rounds the remaining time down, so a new 10 s lease already reports a TTL of 9. Here a new lease can have
+  // exactly 10,000 ms left, which `floor` would report as 10. Using `ceil - 1` gives 9, as in etcd.
   const times = {
     TTL: Math.max(0, Math.ceil(remainingMs / 1_000) - 1),
     grantedTTL: Math.ceil(ttlMs / 1_000),

@@ -19,8 +19,8 @@ export async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>)
     trailer.add(bytes);
     for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
       const blob = bytes.subarray(at, at + BLOB_BYTES);
-      // The total size is not known yet, so report a lower bound. Counting the digest keeps the bound above 0, which
-      // clients would treat as the end of the snapshot.
+      // The total size is not known yet, so `remaining_bytes` is only a lower bound. Clients treat 0 as the end of the
+      // snapshot, so the size of the final digest is added to keep the value positive.
       const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
       await caller.wait<void>((resolve) => {
         call.onDrain = resolve;

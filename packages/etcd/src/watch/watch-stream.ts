@@ -34,7 +34,7 @@ export interface StreamHost {
 
 interface OpenWatch {
   readonly id: Id;
-  /** The node's number for the watch. The client's ID cannot be used, since it has 64 bits and may be reused. */
+  /** The node's own number for the watch. The client's `id` is unsuitable, since it has 64 bits and may be reused. */
   readonly number: number;
   /** The start revision that the client requested, or 0 to start from the current revision. */
   readonly startRevision: number;
@@ -143,8 +143,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   /**
-   * Fails the whole stream. Canceling only this watch would hide the reason, because clientv3 reports a cancel reason
-   * only while it creates a watch. When the client reopens the stream, the watch is rejected with the reason.
+   * Handles a watch that has lost its permission, by failing the whole stream. clientv3 would hide the reason if only
+   * this running watch were canceled. Instead it reopens the stream, and reports why the watch cannot be recreated.
    */
   denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
     const watch = this.#byNumber.get(number);
@@ -168,8 +168,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (revision === null) return wanted.length === 0;
     while (revision >= (wanted[0] ?? Infinity)) {
       wanted.shift();
-      // After a reconnect, a client resumes all its watches from the reported revision. Skip the response if a watch
-      // starts at a later revision, because that watch would then get events from before its start.
+      // After a reconnect, a client resumes all its watches from the last reported revision. A watch that asked to
+      // start at a later revision would then get events from before its start, so skip the response if one exists.
       if (!this.#hasWatchStartingAfter(revision))
         this.#answer({ header: this.#host.member.header(revision), watch_id: NO_WATCH });
     }
@@ -274,7 +274,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
 
-  /** Fails the stream, so that the client reopens it. Passing `true` avoids "no leader", which is fatal to clients. */
+  /**
+   * Fails the stream so that the client reopens it. Clients give up on "no leader", so `statusOf` is told that a leader
+   * exists.
+   */
   #failStream(refusal: RequestRefusal): void {
     this.#call.fail(statusOf(refusal, true));
     this.#close();
@@ -317,7 +320,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return false;
   }
 
-  /** Sends history in a microtask, because the header needs `seenThrough`, which is updated only after `tell`. */
+  /**
+   * Sends the buffered history in a microtask. The response's header reports `seenThrough`, which the node updates only
+   * after `tell` has returned.
+   */
   #sendAtEndOfTurn(watch: OpenWatch): void {
     this.#catchingUp.add(watch);
     if (this.#isSendScheduled) return;

@@ -79,7 +79,7 @@ export const uint64 = scalar<number>("uint64");
 export const signedId = scalar<Id>("signedId");
 export const unsignedId = scalar<Id>("unsignedId");
 export const string = scalar<string>("string");
-/** A string whose exact bytes matter. Go strings can hold any bytes, so invalid UTF-8 is decoded as a `Buffer`. */
+/** A password. It is declared as a string, but Go clients can send any bytes, so invalid UTF-8 stays a `Buffer`. */
 export const secret = scalar<string | Buffer>("secret");
 export const bytes = scalar<Buffer>("bytes");
 
@@ -124,7 +124,6 @@ function defaultOf({ kind, isList, isOneOf }: Field): unknown {
   return kind === "bytes" ? NO_BYTES : 0;
 }
 
-/** Normalizes an ID to the form that decoding returns. */
 export function toId(value: bigint): Id {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value;

@@ -3,8 +3,8 @@ function final<const Wire extends number | null>(wire: Wire, meaning: string) {
 }
 
 /**
- * Authentication errors. The first two can also reach old clients, which would not understand a new wire number. They
- * are therefore sent as INVALID_ARGUMENT with a marker (see `MARKED_CODES`).
+ * Authentication errors. An old client can receive UNAUTHENTICATED or PERMISSION_DENIED, but would not understand a new
+ * wire number. These two codes are therefore sent as INVALID_ARGUMENT with a marker (see `MARKED_CODES`).
  */
 export const AUTH_ERRORS = {
   UNAUTHENTICATED: final(

@@ -8,7 +8,7 @@ export { mistakenName, nearestName } from "./nearest-name.js";
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
 
-/** The options whose value is an object. A field that holds an object can be a misspelling only of one of these. */
+/** The options that take an object. An unknown field that holds an object is not a misspelling of any other option. */
 const TAKE_OBJECTS: ReadonlySet<string> = new Set(["tls", "headers", "from", "end", "settings"]);
 
 /** Returns the option that `field` was clearly meant to be, or null if the field may be the program's own. */
@@ -23,7 +23,8 @@ export function misspeltOption(given: object, field: string, names: readonly str
 }
 
 /**
- * Returns whether an unknown field is an error. Only misspellings are, unless RAFTKV_UNKNOWN_OPTIONS says otherwise.
+ * Returns whether an unknown field is an error. By default only a misspelling is an error. RAFTKV_UNKNOWN_OPTIONS=warn
+ * tolerates every unknown field, and RAFTKV_UNKNOWN_OPTIONS=refuse tolerates none.
  */
 export function isRefused({ isMistake }: { readonly isMistake: boolean }): boolean {
   const mode = process.env["RAFTKV_UNKNOWN_OPTIONS"]?.trim().toLowerCase();

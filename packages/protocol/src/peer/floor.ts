@@ -4,7 +4,7 @@ import { count, describe, text, tuple } from "../wire/values.js";
 /** Two unsigned 64-bit integers, big-endian. */
 const PING_BYTES = 16;
 
-/** A watermark: a term and log index that a server has synced. A server later found below it has lost data (R27). */
+/** A watermark: a term and log index that a server has synced. If the server later has less, it has lost data (R27). */
 export interface LogFloor {
   readonly serverId: string;
   readonly term: number;

@@ -15,7 +15,7 @@ export interface ForwardCalls {
    * clients (C5).
    */
   readonly hasLightClients: boolean;
-  /** The member's session, or 0. Its writes with a sequence number below `answeredBelow` have been answered (F3). */
+  /** The member's session, or 0. The session's writes numbered below `answeredBelow` have all been answered (F3). */
   readonly session: number;
   readonly answeredBelow: number;
   /** Each write is four varints (id, session sequence number or 0, ms left, command length) and the command. */

@@ -17,7 +17,7 @@ export interface SurveyResponse {
   readonly group: GroupId;
   readonly round: number;
   readonly term: Term;
-  /** An upper bound on the indexes of all entries that the member has ever applied, and of its latest configuration. */
+  /** The member has never applied an entry above this index, and has no configuration entry above it. */
   readonly index: LogIndex;
 }
 

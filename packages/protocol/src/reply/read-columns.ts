@@ -6,7 +6,10 @@ import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
 
 /** The smallest encoded entry: the headers of the entry, key and value, and four one-byte numbers. */
 const ENTRY_BYTES_MIN = 9;
-/** The encoded size of four 32-bit numbers. `readUsualEntry` stays this far from the end of the frame. */
+/**
+ * The encoded size of four 32-bit numbers. `readUsualEntry` reads them without a bounds check, so it gives up if fewer
+ * bytes than this remain in the frame.
+ */
 const HEADS_BYTES_MAX = 20;
 
 /**

@@ -210,8 +210,8 @@ export function encodeReplies(replies: readonly WireReply[], frameBytes: number)
 }
 
 /**
- * `bytes` is the sum of `replyBytes`, which adds REQUEST_OVERHEAD_BYTES to every reply. That is far more than a reply
- * needs, so the size hint for `pack` includes this overhead only once.
+ * `bytes` is the sum of `replyBytes`, which includes a generous REQUEST_OVERHEAD_BYTES for every reply. To avoid
+ * allocating far too much, the size hint for `pack` counts that overhead once instead of once per reply.
  */
 function packReplies(replies: readonly WireReply[], bytes: number): PackedFrame {
   return pack([NODE_FRAME_REPLIES, replies], bytes - (replies.length - 1) * REQUEST_OVERHEAD_BYTES);

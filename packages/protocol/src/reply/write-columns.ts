@@ -84,8 +84,8 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
     const b = source.getFloat64(next + 8, true);
     const c = source.getFloat64(next + 16, true);
     const d = source.getFloat64(next + 24, true);
-    // Copying through a double may change the bits of a NaN. The sum is NaN if any of the four values is, and the bytes
-    // are then copied as integers.
+    // Copying through a double may change the bits of a NaN, so a block that contains a NaN is copied as integers. One
+    // test of the sum covers all four values, because a sum with a NaN is NaN.
     if (Number.isNaN(a + b + (c + d))) {
       for (let i = 0; i < 32; i += 4) view.setInt32(at + i, source.getInt32(next + i, true), true);
       continue;

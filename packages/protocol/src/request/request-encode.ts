@@ -221,7 +221,7 @@ const SPARE_BYTES = REQUEST_OVERHEAD_BYTES - 32;
 /** Returns an upper bound on a request's encoded size. */
 export function requestBytes(request: WireRequest): number {
   const key = request[3];
-  // An append without a fence is sized like a put, because its name and records are in the key and value fields.
+  // An append has its name and records where a put has its key and value. Without a fence, it is sized the same way.
   if (request[1] === Op.put || (request[1] === Op.append && request[6] === null))
     return (key as Uint8Array).length + (request[4] as Uint8Array).length + REQUEST_OVERHEAD_BYTES;
   if (request[1] === Op.get) return (key as Uint8Array).length + REQUEST_OVERHEAD_BYTES;

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../errors.js";
 import type { KeyRange } from "../model.js";
 
-/** A chunk's header holds its format, record count and timestamp, and the size and number of all earlier chunks. */
+/** A chunk's header holds its format, record count and timestamp, and the total size and count of earlier chunks. */
 export const CHUNK_HEAD_BYTES = 23;
 const CHUNK_FORMAT = 1;
 const SEQ_DIGITS = 16;
@@ -94,7 +94,7 @@ export function decodeChunk(value: Uint8Array): {
   return { timestampMs, records };
 }
 
-/** Counts the records, and the headers of the record with the most. Returns null if the last record is truncated. */
+/** Returns the number of records and the most headers in any one record, or null if the last record is truncated. */
 export function measureRecords(
   bytes: Uint8Array,
 ): { readonly count: number; readonly headers: number } | null {

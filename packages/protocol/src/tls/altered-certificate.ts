@@ -20,8 +20,9 @@ export function isAltered(certificate: X509Certificate, all: readonly X509Certif
 }
 
 /**
- * Detects a root certificate whose issuer or subject name is corrupted. In a root the two names are equal, so each is
- * copied over the other in turn. If the signature then verifies, the certificate was a root.
+ * Detects a root certificate whose issuer or subject name is corrupted. A root has the same name in both fields, so the
+ * intact name can repair the other. Either name may be the intact one, so both repairs are tried. If a repaired
+ * certificate verifies against its own key, the original was a root.
  */
 function wasRoot({ publicKey, raw }: X509Certificate): boolean {
   const [signed = raw] = partsOf(raw);

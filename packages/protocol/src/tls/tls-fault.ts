@@ -1,6 +1,4 @@
-/**
- * A node rejects an invalid client certificate with status 403. The reason phrase is this prefix and an explanation.
- */
+/** The start of the 403 reason phrase with which a node rejects a client certificate. An explanation follows. */
 export const CERTIFICATE_REFUSED = "Certificate Refused: ";
 
 /** The reason why a TLS connection failed, as seen by the dialing side. */

@@ -70,7 +70,8 @@ function writesOfOp(op: TxnOp): Write[] {
       return [{ isPut: false, start: toText(start), end: end === null ? null : toText(end), operation: 0 }];
     }
     case "txn":
-      // Writes in these two branches never conflict with each other, because they get the same `operation`.
+      // Only one of the two branches runs, so they cannot conflict. The caller gives all these writes the same
+      // `operation`, and `hasConflict` ignores conflicts within one operation.
       return [...writesOf(op.then), ...writesOf(op.else)];
   }
 }
@@ -83,9 +84,9 @@ function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let put: Write | null = null;
   /**
-   * `far` is the delete with the highest end so far. `other` is the delete with the highest end among the operations
-   * other than `far`'s. A put cannot conflict with its own operation, so a put from `far`'s operation is checked
-   * against `other` instead.
+   * `far` is the delete seen so far whose range ends highest. A put conflicts if its key is below that end, unless the
+   * put and `far` belong to the same operation. In that case the put is checked against `other`, the highest-ending
+   * delete of any other operation.
    */
   let far: Write | null = null;
   let other: Write | null = null;

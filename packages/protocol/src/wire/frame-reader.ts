@@ -44,7 +44,6 @@ export class FrameReader {
     return this.#at;
   }
 
-  /** Reads the header of the frame's outer array and returns its length. */
   frameHead(): number {
     const length = this.arrayHead();
     if (length >= 0) return length;
@@ -155,7 +154,6 @@ export class FrameReader {
       : high * 0x10000 + (((frame[at + 2] as number) << 8) | (frame[at + 3] as number));
   }
 
-  /** Skips `size` bytes and returns their starting offset. */
   #pass(size: number): number {
     const from = this.#at;
     if (from + size > this.frame.length) throw cutShort();

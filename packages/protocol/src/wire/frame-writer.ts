@@ -38,7 +38,7 @@ let slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
 /** The start of the current frame, and the offset of its next byte. */
 let start = 0;
 let at = 0;
-/** The slab that small frames share, and its first free offset. A large frame leaves both unchanged. */
+/** The slab that small frames share, and its first free offset. A large frame uses a buffer of its own instead. */
 let shared = slab;
 let sharedAt = 0;
 

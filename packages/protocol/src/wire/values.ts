@@ -3,7 +3,7 @@ import { types } from "node:util";
 import { ProtocolError } from "../errors.js";
 import { WireKeyValues } from "../reply/key-value-columns.js";
 
-/** Unlike `instanceof`, this also recognizes a Buffer inside Jest's VM context. */
+/** Returns whether the value is a byte array. `instanceof` alone would miss a Buffer inside Jest's VM context. */
 export function isByteArray(value: unknown): value is Uint8Array {
   return value instanceof Uint8Array || (ArrayBuffer.isView(value) && types.isUint8Array(value));
 }
