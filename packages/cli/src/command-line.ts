@@ -79,8 +79,8 @@ async function buildParser(
       .alias("help", "h")
       .version(version())
       .epilogue(exitCodeHelp())
-      // Wrapping is on only if the user asked for help. After a usage error, `explain` reads the usage from the first
-      // line of the help text, so that line must not be wrapped.
+      // Lines are wrapped only if the user asked for help. yargs also produces a help text after a usage error, and
+      // `explain` needs the whole usage on the first line of that text.
       .wrap(asksForHelp(args) ? helpColumns() : null)
       .exitProcess(false)
   );
@@ -181,8 +181,8 @@ function explain(message: string, help: string, args: readonly string[]): string
 }
 
 /**
- * Thrown to leave yargs as soon as a command has been parsed. Otherwise yargs would format the command's help text and
- * discard it, which costs a sixth of a node's startup time.
+ * Records the action that a command's handler chose, and is then thrown to leave yargs early. If the handler returned
+ * normally, yargs would format a help text only to discard it, which costs a sixth of a node's startup time.
  */
 class CommandParsed extends Error implements Chosen {
   override readonly name = "CommandParsed";

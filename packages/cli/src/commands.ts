@@ -11,7 +11,7 @@ export interface Heading {
 export type Build = (parser: Argv, context: Context, chosen: Chosen, heading: Heading) => Argv;
 
 export interface Command extends Heading {
-  /** Whether the command has subcommands. If so, its `Build` function adds only those, and not the command itself. */
+  /** Whether the command has subcommands. A group's `Build` function registers only the subcommands. */
   readonly isGroup: boolean;
   readonly load: () => Promise<Build>;
 }

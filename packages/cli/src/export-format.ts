@@ -5,16 +5,8 @@ import type { RecordLine, StreamLine } from "./export/stream-lines.js";
 import { counted } from "./input/numbers.js";
 import type { FoundKey } from "./output/key-value-text.js";
 
-// An export consists of JSON lines: a header, one line per key, and an end line that reveals truncation.
-//
-//   {"format":"raftkv-export","version":1,"revision":7,"keys":2}
-//   {"key":"a","value":"1"}
-//   {"keyBase64":"/w==","value":""}
-//   {"key":"members/me","value":"10.0.0.7","lease":42}
-//   {"end":true,"keys":2}
-//
-// Version 2 adds streams and the `ttlMs` field. Exports that need neither use version 1, so an older raftkv can read
-// them. An older raftkv rejects version 2, rather than importing an expiring key as permanent.
+// Version 2 adds streams and the `ttlMs` field. An export that needs neither is written as version 1, so that an older
+// raftkv can read it. An older raftkv rejects version 2, which keeps it from importing an expiring key as permanent.
 
 const FORMAT = "raftkv-export";
 const VERSIONS = [1, 2];
@@ -24,8 +16,8 @@ export function headLine(revision: number, keys: number, isExtended = false): st
 }
 
 /**
- * The end line's counts other than `keys`. `leftOut` is the number of internal keys that remain from deleted streams.
- * The header's `keys` includes them, but they are not exported.
+ * The end line's counts other than `keys`. `leftOut` counts the internal keys of deleted streams. The export skips
+ * those keys, but the `keys` count in the header includes them.
  */
 export interface FurtherCounts {
   readonly streams: number;

@@ -5,7 +5,7 @@ import { EXIT } from "./exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 
 const isNode = process.argv[2] === "node";
-// SIGHUP is left out for a node, because tools send it to a container's PID 1 to request a reload, not an exit.
+// A node does not exit on SIGHUP as a container's PID 1, because tools send that signal to request a reload.
 endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : ENDING_SIGNALS);
 
 /** The exit code to use after standard output has failed, or null while it works. */

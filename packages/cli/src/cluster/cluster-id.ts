@@ -14,8 +14,8 @@ function idOf(dataDir: string): string | null {
 }
 
 /**
- * Returns the cluster's id, or null if no node has one or the ids differ, as after `admin force-new-cluster`. Ports
- * cannot identify a cluster, because another cluster may use them while this one is stopped.
+ * Returns the cluster id that the nodes have stored. Returns null if no node has an id, or if the ids differ, as after
+ * `admin force-new-cluster`.
  */
 export function clusterIdIn(directory: string, { nodes }: ClusterState): string | null {
   const ids = new Set(nodes.map(({ name }) => idOf(nodeDirectory(directory, name))));

@@ -37,7 +37,7 @@ export function nodeLogPath(directory: string, name: string): string {
 export function findCluster(from: string): string | null {
   for (let folder = resolve(from); ; folder = dirname(folder)) {
     const candidate = join(folder, DEFAULT_DIRECTORY);
-    // The nodes are started with the real path, so symbolic links are resolved.
+    // Symbolic links are resolved, because a node process is recognized by the real path in its command line.
     if (existsSync(join(candidate, FILE))) return realpathSync(candidate);
     if (dirname(folder) === folder) return null;
   }

@@ -8,10 +8,10 @@ export const { tuning } = createRequire(import.meta.url)("../../bin/node-process
   readonly tuning: (env: Environment) => { readonly options: readonly string[]; readonly env: Environment };
 };
 
-/** The expected reader of `node.log`, which decides the log style if the node's settings do not. */
+/** The expected reader of `node.log`. By default a person gets text, and a program gets JSON. */
 export type LogReader = "person" | "program";
 
-/** A node that logs to a file writes JSON by default. This selects text for a person, unless the user chose a style. */
+/** Switches the node's log from JSON to text if a person will read it and the user has not chosen a style. */
 export function withLogStyle(
   env: Environment,
   { logStyle = "auto" }: Pick<NodeOptions, "logStyle">,

@@ -14,7 +14,7 @@ export type Probe<T> =
 export type Denial = "UNAUTHENTICATED" | "LOGIN_FAILED" | "PERMISSION_DENIED";
 const DENIALS: readonly Denial[] = ["UNAUTHENTICATED", "LOGIN_FAILED", "PERMISSION_DENIED"];
 
-/** No raftkv node sends a larger response. */
+/** The size limit for a response. A raftkv node never sends this much. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 interface HttpAnswer {

@@ -1,4 +1,4 @@
-// These helpers check that a recorded pid still belongs to a node before it is signalled or its ports are reused.
+// The system reuses pids, so these helpers check whether a recorded pid still belongs to a node.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 

@@ -52,7 +52,7 @@ export class Recovery {
     return this.#status?.members ?? [];
   }
 
-  /** Checks whether the node is missing from `members`, which means that it was removed but has not exited yet. */
+  /** Checks whether the node answers although it is not in `members`. Such a node was removed and will soon exit. */
   isLeftOutOf(members: NodeStatus["members"]): boolean {
     const isThisNode = ({ name, serverId }: NodeStatus["members"][number]): boolean =>
       serverId === null ? name === this.node.name : serverId === this.#status?.serverId;

@@ -91,8 +91,8 @@ export function describeEnding({ code, signal }: Ending): string {
     return "killed by SIGBUS, probably because a store file is unreadable: check the disk; the next start reports the file, and repairs the store if other members are running";
   if (signal !== null) return `killed by ${signal}`;
   if (code === null) return "could not be started";
-  // Exit codes 1 and 3 to 5 have their documented meaning only for client commands, so they get no description here. A
-  // node that exits with 1 has crashed.
+  // Only the exit codes that apply to a node are explained. The others would mislead: 1 means "a negative answer" for a
+  // client command, but a node that exits with 1 has crashed.
   const meaning = code === EXIT.usage || code >= EXIT.notYet ? exitMeaning(code) : null;
   return meaning === null ? `exit code ${code}` : `exit code ${code}: ${meaning}`;
 }

@@ -29,7 +29,7 @@ import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "./wait.js";
 
-/** This is above one second, because a node can take that long to report that it is not ready. */
+/** A node can take one second to report that it is not ready, so a probe must wait longer than that. */
 const PROBE_TIMEOUT_MS = 1_500;
 const PROBE_EVERY_MS = 50;
 /** How long to wait for a node that was just killed to release its ports. */
@@ -135,7 +135,7 @@ function startUnderLock(
   });
 }
 
-/** The exit codes of a node that cannot serve. The command that started the node passes them on. */
+/** The exit codes of a node that cannot serve. The command that started the node exits with the same code. */
 const NODE_EXITS: readonly number[] = [
   EXIT.usage,
   EXIT.notYet,
@@ -154,7 +154,7 @@ function exitCodeOf(nodes: readonly StartedNode[]): ExitCode {
 }
 
 export interface ServingWait {
-  /** How long to wait without progress, and how long to wait for the remaining nodes once a leader is serving. */
+  /** The longest wait without progress. It also limits the wait for the other nodes once a leader is serving. */
   readonly limitMs: number;
   readonly signal: AbortSignal;
   readonly onRecovering?: OnRecovering;
@@ -176,7 +176,8 @@ export async function waitUntilServing(
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
   let serving = false;
   let members: Recovery["members"] = [];
-  // A node that is missing from `members` was removed and will exit. Wait for that, so as not to report it as running.
+  // A node that is missing from `members` was removed from the cluster and will soon exit. It counts as settled only
+  // after its exit, so that the command does not report it as running.
   const hasSettled = (node: Recovery): boolean =>
     node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
   const isSettled = (): boolean => {
@@ -205,8 +206,9 @@ export async function waitUntilServing(
     {
       limitMs,
       everyMs: PROBE_EVERY_MS,
-      // Any progress restarts the time limit, but only until a leader is serving. From then on client writes keep
-      // advancing the applied indexes, which would extend the wait for a hung node forever.
+      // The time limit restarts whenever this marker changes. Once a leader is serving, the marker is constant. If it
+      // still included the applied indexes, client writes would keep changing it, and we would wait forever for a hung
+      // node.
       progress: () => (serving ? "serving" : recoveries.map(({ mark }) => mark).join()),
     },
   );

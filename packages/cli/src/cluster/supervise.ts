@@ -87,7 +87,7 @@ export interface StopSignal {
   close(): void;
 }
 
-/** Only the first signal counts, because npm forwards Ctrl-C, so one key press can arrive as two or three signals. */
+/** Listens for stop signals and ignores all but the first. Under npm, one Ctrl-C can arrive as several signals. */
 export function listenForStop(): StopSignal {
   const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   const controller = new AbortController();

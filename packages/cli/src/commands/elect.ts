@@ -23,7 +23,10 @@ interface ElectArguments extends ClusterOptions {
   readonly margin: string;
 }
 
-/** The timeout for resigning. It is short because Ctrl-C cannot interrupt the wait, and the lease expires anyway. */
+/**
+ * The timeout for resigning. It is short because Ctrl-C cannot interrupt the wait. If resigning fails, the leadership
+ * still ends when its lease expires.
+ */
 const RESIGN_MS = 1_000;
 
 async function sayLeader(context: Context, json: boolean, token: number, value: Uint8Array): Promise<void> {

@@ -53,7 +53,7 @@ interface Target {
   readonly putOf: (entry: ExportEntry) => Operation;
 }
 
-/** Imports all entries and returns the number of keys. The lines before a bad line are still imported (BAD_INPUT). */
+/** Imports all entries and returns the number of keys. At a bad line, writes the earlier lines and throws BAD_INPUT. */
 async function putAll(
   reader: ExportReader,
   input: Readable,
@@ -75,8 +75,8 @@ async function putAll(
         progress.at(reader.count, reader.total);
       }
     }
-    // A truncated export gets `flush` instead of `end`. `end` would also set the stream's fence (a token that writers
-    // must present), which could block a later import of the complete export.
+    // `end` writes the remaining records and then sets the stream's fence, a token that writers must present. If the
+    // export is truncated, only the records are written, because the fence could block a later, complete import.
     await (reader.isEnded ? stream?.end() : stream?.flush());
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
@@ -106,8 +106,8 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     const { put, streamOfKey } = await import("@raftkv/client");
     const putOf = ({ key, line, ttlMs, value }: ExportEntry): Operation => {
       try {
-        // `anyKey` allows an ordinary key that happens to look like the internal key of a stream's records. A version
-        // without streams may have written such a key.
+        // A version without streams may have written an ordinary key that looks like a stream's internal key. `put`
+        // rejects such a key unless `anyKey` is set.
         return put(key, value, {
           anyKey: streamOfKey(key) !== null,
           ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),

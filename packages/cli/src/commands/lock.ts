@@ -35,7 +35,8 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   if (argv.noWait && argv.wait !== undefined)
     throw usageError("--wait and --no-wait cannot be used together");
   return withClient(context, argv, async (client) => {
-    // A signal aborts the wait, which removes our key from the lock's queue, so that it does not block later waiters.
+    // A signal aborts the wait instead of killing the process at once. The client can then leave the lock's queue,
+    // where it would otherwise block later waiters.
     const lock = await untilSignalled<Lock | null>((signal) =>
       argv.noWait
         ? client.lock(name, { ttlSeconds, marginPercent, signal, wait: false })

@@ -81,7 +81,7 @@ function rawOptions(argv: Readonly<Record<string, unknown>>): RawNodeOptions {
   return raw;
 }
 
-/** Implements `--check`. A failure gets the exit code of a configuration error, unless it may be temporary. */
+/** Implements `--check`. A failure exits with `EXIT.notYet` if it may be temporary, and otherwise with `EXIT.usage`. */
 async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
   const { checkStart } = await import("@raftkv/node");
   let report: StartReport;

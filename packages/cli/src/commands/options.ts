@@ -32,7 +32,7 @@ export function timeoutOption(value: string, describe: string) {
   } as const;
 }
 
-/** Adds the endpoint, TLS and login options, named as in etcdctl. Users type `tls-key` as `--key` (key-option.ts). */
+/** Adds the endpoint, TLS and login options. Users type `--tls-key` as `--key`, as in etcdctl (see key-option.ts). */
 export function endpointOptions<T>(parser: Argv<T>) {
   const local = "or the nearest .raftkv cluster";
   return parser

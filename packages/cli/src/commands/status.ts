@@ -27,7 +27,7 @@ function cells({ name, endpoint, status }: NodeRow): readonly Cell[] {
     term,
     commitIndex,
     appliedIndex,
-    // Under load `revision` may be newer than the hash, so the table shows the revision that was hashed, if any.
+    // The revision shown is the one at which the hash was computed. Under load, the node's `revision` may be newer.
     hashRevision ?? revision,
     hash?.slice(0, HASH_DIGITS),
   ];

@@ -65,7 +65,8 @@ export async function withClient<T>(
     return await body(client, leftMs);
   } catch (thrown) {
     if (!(thrown instanceof RaftKvError)) throw thrown;
-    // The client wraps a "password too long" error from our callback in LOGIN_FAILED, so unwrap it.
+    // The client reports an invalid password, such as an overlong one, as the cause of a LOGIN_FAILED error. The cause
+    // is more useful to the user, so it is shown instead.
     const { cause } = thrown;
     const error =
       thrown.code === "LOGIN_FAILED" && cause instanceof RaftKvError && cause.code === "INVALID_ARGUMENT"

@@ -25,8 +25,8 @@ const LOOK_MS = 200;
 /** Caches the login, so that a command asks for the password only once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
 /**
- * The commands whose password came from a regular file. `hasPasswordFile` stays true for them even while the file is
- * briefly missing because it is being replaced.
+ * The commands whose password came from a regular file. The file may be missing for a moment while it is replaced, and
+ * this set lets `hasPasswordFile` still return true during that moment.
  */
 const HAD_FILE = new WeakSet<LoginArguments>();
 
@@ -117,7 +117,7 @@ export function headersOf(login: Login | null): Record<string, string> {
   return { authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString("base64")}` };
 }
 
-/** Adds the command's login options to an UNAUTHENTICATED message, since the node cannot know them. */
+/** Appends advice on how to log in from the command line to an UNAUTHENTICATED message. */
 export function withLoginHint(code: string, message: string): string {
   return code === "UNAUTHENTICATED" ? `${message}; log in with --user, or RAFTKV_USER` : message;
 }

@@ -3,8 +3,9 @@ import { awaitNewPassword, hasPasswordFile, latestLogin } from "./login.js";
 import type { Login, LoginArguments } from "./login.js";
 
 /**
- * Supplies a client's password, rereading the file each time. A failed login would close watches and release locks, so
- * if a previously valid password is rejected, the client is kept waiting until the file has a new password.
+ * Supplies a client's password, and rereads the password file for every login. When a password is rotated, the cluster
+ * may reject the old one before the file has the new one. A failed login would close the client's watches and release
+ * its locks, so this class delays the login until the file changes.
  */
 export class PasswordSource {
   readonly #argv: LoginArguments;
@@ -43,8 +44,8 @@ export class PasswordSource {
   async #renew(): Promise<void> {
     const latest = async (): Promise<Login> => (await latestLogin(this.#argv, this.#context)) ?? this.#given;
     const isSame = (await latest()).password === this.#given.password;
-    // The client asks again after a rejection, but also when its login has merely expired. So if the file is unchanged,
-    // test the password, and wait for a new one only if the cluster refuses it.
+    // The client asks for the password again in two cases: its login has expired, or the password was rejected. If the
+    // file is unchanged, a trial login tells the cases apart. Only a rejection makes us wait for a new password.
     if (isSame && (await this.#isRefused())) {
       const isRenewed = await awaitNewPassword(this.#argv, this.#context, this.#given, this.#closed.signal);
       if (!isRenewed) this.#logIn = null;

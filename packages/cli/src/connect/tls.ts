@@ -116,8 +116,8 @@ export async function requestOver(tls: Tls | null): Promise<StartRequest> {
 
 export async function whyNoAnswer(error: NodeJS.ErrnoException, tls: Tls | null): Promise<string> {
   if (error.code === "ECONNREFUSED") return "nothing listens there";
-  // A plain connection's error is usually clear as it is. `dialErrorOf` explains the exceptions: a reset, and the empty
-  // message that Node.js gives when a host name has several addresses.
+  // Without TLS, the error's own message is usually clear. Two errors still need `dialErrorOf` to explain them: a
+  // connection reset, and the error without a message that Node.js raises when a host has several addresses.
   if (tls === null && error.code !== "ECONNRESET" && error.message !== "") return error.message;
   const { dialErrorOf } = await import("@raftkv/client");
   return inOptions(dialErrorOf(error, tls !== null).message);

@@ -60,8 +60,8 @@ export class ExportLines {
     const name = streamOfKey(kv.key);
     if (records === null || name === null) return null;
     const stream = this.#streams.get(nameOf(name));
-    // The chunks of a deleted stream are removed in the background, so some may remain. They are not exported, but the
-    // header has counted them as keys, so the end line reports their number.
+    // If the stream is unknown, it was deleted and its chunks have not been removed yet. Such a chunk is not exported.
+    // The header has already counted it as a key, so the end line corrects that count with `leftOut`.
     if (stream === undefined) this.counts.leftOut += 1;
     const kept = records.filter(({ seq }) => seq >= (stream?.info.first ?? Infinity));
     if (stream === undefined || kept[0] === undefined) return "";

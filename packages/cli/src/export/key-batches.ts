@@ -4,8 +4,8 @@ import { isRefusal, naming, quoted } from "./naming.js";
 export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
 /**
- * The errors that the cluster raises even for an operation in the branch of a transaction that is not taken.
- * `#narrowed` can therefore reproduce them without writing anything.
+ * The cluster raises these errors for any operation in a transaction, even one in the branch that does not run.
+ * `#narrowed` uses this to test operations without writing them: it puts them in the unused branch.
  */
 const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
@@ -99,7 +99,7 @@ export class KeyBatches {
 
   /** Bisects a rejected batch to find the key that caused the error. */
   async #narrowed(changes: readonly KeyChange[], error: RaftKvError): Promise<RaftKvError> {
-    // Keys that are reserved for streams always contain a zero byte, so only such keys are named.
+    // Only a key that contains a zero byte can be reserved for a stream, so the error names just those keys.
     if (error.code === "RESERVED_KEY")
       return naming(textOf(changes.filter(({ key }) => key.includes(0))), error);
     if (changes.length === 1 || !WHOLE_TXN_ERRORS.has(error.code)) return naming(textOf(changes), error);

@@ -5,9 +5,9 @@ import type { Span } from "../commands/kv/chunks.js";
 type Remaining = ReadonlyMap<string, number>;
 
 /**
- * The remaining lifetimes of the keys in an export. The cluster reports only current lifetimes, so they are listed both
- * before and after the export's revision is chosen. With only the second listing, a key that expired just after that
- * revision would be exported as permanent.
+ * The remaining lifetimes of the keys in an export. The cluster can list the expiring keys only as they are now, not at
+ * a past revision. They are therefore listed twice, before and after the export's revision is chosen. The first listing
+ * covers the keys that expire before the second, and the second covers the keys written since the first.
  */
 export class Lifetimes {
   readonly revision: number;
@@ -55,9 +55,9 @@ export class Lifetimes {
     const name = nameOf(key);
     const before = this.#before.get(name) ?? 0;
     if (modRevision <= this.#revisionBefore) return before;
-    // The key was written after the first listing began, so the second listing applies. A key that is missing from the
-    // second listing has either expired or been rewritten without a TTL. If `before` was short enough to run out during
-    // the listings (`#tookMs`), assume that the key expired, and return `before`. Otherwise the key is permanent.
+    // The key was written after the first listing began, so its lifetime comes from the second listing. If the key is
+    // missing there, it is either permanent or has just expired. We assume that it expired if its old lifetime
+    // (`before`) was no longer than the time that the listings took.
     return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
   }
 }

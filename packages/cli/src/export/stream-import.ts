@@ -86,7 +86,8 @@ export class StreamImport {
     if (skipped === null) return;
     const { seq } = skipped;
     for await (const own of this.#stream.read({ from: { seq }, end: { seq: seq + 1 }, skipTrimmed: true })) {
-      // The cluster lowers an imported timestamp that is ahead of its clock, so only a later timestamp is a mismatch.
+      // An earlier import may have stored this record with a lower timestamp, because the cluster caps timestamps at
+      // its own clock. A lower stored timestamp is therefore accepted, but a higher one means a different record.
       if (!skipped.body.equals(own.body) || own.timestampMs > skipped.timestampMs)
         throw otherStream(this.#line);
     }

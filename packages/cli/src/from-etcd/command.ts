@@ -201,7 +201,7 @@ function sourceUser({ env }: Context, { fromUser }: Arguments): User | null {
   return { name, password };
 }
 
-/** Returns the options for reaching the target through etcd's API, the only API that grants a lease with a given id. */
+/** Returns the options for reaching the target through etcd's API. Only that API can grant a lease with a given id. */
 async function targetOf(context: Context, argv: Arguments, warn: Warn): Promise<LinkOptions> {
   // A password prompt, or a password error, should come before any other work.
   await findLogin(argv, context);

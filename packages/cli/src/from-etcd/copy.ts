@@ -12,8 +12,8 @@ export interface Sides {
 }
 
 /**
- * Makes the target's keys equal to etcd's keys at `revision`. Keys that already match and have no lease are skipped, so
- * a repeated copy writes less. `onKey` receives the number of keys read so far.
+ * Makes the target's keys equal to etcd's keys at `revision`. A key without a lease is skipped if the target already
+ * has the same value. `onKey` receives the number of keys read so far.
  */
 export async function copyAt(revision: number, sides: Sides, onKey: (keys: number) => void): Promise<void> {
   const { source, target, writer } = sides;
@@ -42,7 +42,10 @@ export async function copyAt(revision: number, sides: Sides, onKey: (keys: numbe
   await writer.flush();
 }
 
-/** Writes leased keys in creation order, one revision each, because locks and elections queue by creation revision. */
+/**
+ * Writes leased keys in the order in which etcd created them. Keys with different creation revisions go in separate
+ * transactions, because locks and elections order their waiters by creation revision.
+ */
 async function putInOrder(leased: KeyValue[], { leases, writer }: Sides): Promise<void> {
   let created = 0;
   for (const kv of leased.sort((a, b) => a.create_revision - b.create_revision)) {

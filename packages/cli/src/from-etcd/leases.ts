@@ -9,13 +9,13 @@ const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 const RENEW_EVERY_MS = 200;
 const RENEWAL_MS_MAX = 10_000;
-/** The TTL for copying a lease that has already expired in etcd, since etcd no longer reports that lease's TTL. */
+/** The TTL for the copy of a lease that has already expired in etcd, and whose real TTL is therefore unknown. */
 const ENDED_TTL_SECONDS = 5;
 
 interface Copied {
   readonly ttlSeconds: number;
   renewAtMs: number;
-  /** An etcd revision by which the lease and its keys were gone, or null while the lease is alive. */
+  /** etcd's revision when we found that the lease had ended, or null while the lease is alive. */
   endedBy: number | null;
 }
 
@@ -69,7 +69,8 @@ export class Leases {
     if (this.#copiesAll) await forEach([...listed], (id) => this.copy(id));
     await forEach([...this.#copies], async ([id, copied]) => {
       if (listed.has(id)) copied.endedBy = null;
-      // A lagging member may omit live leases from its list, so confirm with the TTL, which comes from the leader.
+      // The list may come from a lagging member that omits a live lease. A lease therefore counts as ended only if a
+      // TTL request, which the leader answers, does not find it either.
       else if (copied.endedBy === null && (await this.#grantedSeconds(id)) === 0) missing.push(copied);
     });
     if (missing.length === 0) return;
@@ -77,7 +78,7 @@ export class Leases {
     for (const copied of missing) copied.endedBy = revision;
   }
 
-  /** Revokes the copies of leases that had ended by `revision`. The target must already have reached that revision. */
+  /** Revokes the copies of leases that had ended by etcd's `revision`, which the target must already have applied. */
   async revokeEnded(revision: number): Promise<void> {
     const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
     await forEach(ended, async ([ID]) => {

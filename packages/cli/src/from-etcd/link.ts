@@ -11,7 +11,7 @@ const RETRY_MS = 250;
 const CALL_MS = 60_000;
 /** The timeout for a small request, after which the link tries another member. */
 const SMALL_CALL_MS = 10_000;
-/** The error messages that a retry may fix, with another member, a delay or a new token. */
+/** Matches the errors that a retry may fix. A retry logs in again, and uses the next member if there is one. */
 const TRANSIENT_MESSAGE =
   /too many requests|invalid auth token|revision of auth store is old|not supported for learner/;
 

@@ -17,9 +17,7 @@ import { Writer } from "./writer.js";
 export const RETRY_FOR_MS = 60_000;
 /** How often leases and revisions are compared. */
 const LOOK_EVERY_MS = 1_000;
-/**
- * After Ctrl-C the mirror catches up with etcd. If it makes no progress for this long, it makes a full copy instead.
- */
+/** How long the final catch-up after Ctrl-C may stall before the mirror makes a full copy instead. */
 const SILENCE_MS = 5_000;
 /** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
@@ -119,8 +117,8 @@ export class Mirror {
     const sides = { source, target, leases: this.#leases, writer: this.#writer };
     await copyAt(revision, sides, (keys) => onCopied(keys, total));
     await this.#compactBeyond(await source.revision());
-    // Note the target's revision before renewing the leases. If a lease expires on the target after the renewal,
-    // `#poll` then sees a revision that the import did not write, and checks the leases.
+    // The target's revision is noted before the leases are renewed, so that no expiry goes unnoticed. The renewal
+    // detects a lease that expired earlier. A lease that expires later raises the revision, which `#poll` detects.
     await this.#noteTarget();
     await this.#others?.begin();
     await this.#renewLeases();
@@ -176,8 +174,7 @@ export class Mirror {
     for (const { kv, type } of events) {
       if (kv === null || kv.mod_revision <= this.#skippedTo) continue;
       // When all keys are imported (`#others` is null), every revision has an event, so a gap means that events were
-      // lost. This can happen because some etcd versions silently drop the deletions at the revision that they compact
-      // to.
+      // lost. Some etcd versions do lose events: compacting to a revision drops the deletions made at that revision.
       if (this.#others === null && kv.mod_revision > this.revision + 1)
         throw new MustCopy(`etcd reported no change for revision ${this.revision + 1}`);
       if (kv.mod_revision > this.revision) await this.#writer.endTransaction();
@@ -205,10 +202,10 @@ export class Mirror {
   }
 
   /**
-   * When only a prefix is imported, the watch reports nothing for revisions that changed other keys. This method
-   * advances `revision` to `latest` if nothing under the prefix has changed: no key was put, and the key counts of both
-   * sides match, so none was deleted. Progress notifications would be simpler, but older etcd versions send them ahead
-   * of events.
+   * Advances `revision` to `latest` if nothing under the imported prefix has changed in between. The watch cannot show
+   * this, because it is silent while only other keys change, and older etcd versions send progress notifications too
+   * early to be trusted. So etcd is queried: if no key was put and both sides have the same key count, none was
+   * deleted.
    */
   async #skipTo(latest: number): Promise<void> {
     const { prefix, source, target } = this.#options;
@@ -221,15 +218,17 @@ export class Mirror {
   }
 
   /**
-   * Throws if another client writes to the target, which means that clients have switched over from etcd. Their leases
-   * in etcd will then expire, and mirroring those expiries would delete keys that the clients still use.
+   * Throws if another client writes to the target. Such a write means that clients have switched over from etcd and no
+   * longer renew their leases there. If the mirror kept running, it would copy the expiry of those leases and delete
+   * keys that the clients still use.
    */
   async #refuseOtherWriters(): Promise<void> {
     const before = this.#seen;
     await this.#noteTarget();
     const isAhead = this.#seen.revision - before.revision > this.#seen.transactions - before.transactions;
     if (!((await this.#others?.areFound()) ?? isAhead)) return;
-    // The unexplained revision may come from a lease that expired on the target. If so, this call throws MustCopy.
+    // The write may not be another client's: a lease that expires on the target also deletes keys. In that case this
+    // call throws MustCopy.
     await this.#renewLeases();
     const where = this.#others === null ? "to the cluster" : "below the prefix";
     const message = `another client is writing ${where}, so the import stopped following etcd at revision ${this.revision}`;
@@ -253,10 +252,10 @@ export class Mirror {
     const { bumpRevision, client } = this.#options;
     const enough = Math.floor(latest + 1 + bumpRevision / 2);
     if (this.#floor > enough) return;
-    // Skipping an unnecessary compaction preserves the history of prefixes that were imported earlier.
+    // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
     if (this.#others !== null && (await this.#isCompacted(enough))) return;
-    // A client may resume its watch at `latest` + 1. That watch must fail, and only revisions below the floor do, so
-    // the floor has to be at least `latest` + 2.
+    // A client that has seen `latest` resumes its watch at `latest` + 1. That watch must fail, and a watch fails only
+    // if it starts below the compaction floor. The floor is therefore at least `latest` + 2.
     this.#floor = latest + 2 + bumpRevision;
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#noteTarget();

@@ -3,7 +3,7 @@ import { flagOption, textOption } from "../commands/options.js";
 import { usageError } from "../errors.js";
 import { bytesOf } from "../input/arguments.js";
 
-/** How far above etcd's revision the target starts. The gap is too large for etcd to close during an import. */
+/** How far above etcd's revision the target starts. The gap is so large that etcd cannot catch up during an import. */
 export const BUMP_REVISION = 1_000_000_000;
 
 export interface FromEtcdArguments {

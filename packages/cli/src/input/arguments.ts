@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 
-// Keys and values are bytes, but Node.js decodes arguments as UTF-8, and yargs gives special meaning to `-`, `--`,
-// `true` and `help`. One escape solves both problems: a byte that must pass through unchanged becomes the lone
-// surrogate U+DC00 + byte, which no decoded argument can contain (like Python's "surrogateescape").
+// Keys and values must reach a command byte for byte, and two things interfere. Node.js replaces invalid UTF-8 in
+// arguments, and yargs interprets words such as `-`, `true` and `help`. To protect a byte from both, we escape it as
+// the lone surrogate U+DC00 + byte, which never occurs in a decoded argument (like Python's "surrogateescape").
 const ESCAPE_BASE = 0xdc00;
 const REPLACEMENT = "\ufffd";
 

@@ -8,7 +8,7 @@ import { linesOf } from "./json-lines.js";
 import { counted } from "./numbers.js";
 import { SeenKeys } from "./seen-keys.js";
 
-/** Only this many repeated keys get a warning, so that a file pasted twice does not flood the terminal. */
+/** The most warnings about repeated keys. Without a limit, a file pasted twice would flood the terminal. */
 const REPEATS_NAMED = 10;
 
 export interface ExportEntry {
@@ -58,7 +58,8 @@ export class ExportReader {
       else if (line.kind === "stream" || line.kind === "record") yield this.#inOrder(line, number);
       else {
         this.count += 1;
-        // Leased keys are skipped. Without its lease a key, such as a lock, would never expire.
+        // Leased keys are skipped, because leases are not exported. A lock imported without its lease would never
+        // expire.
         if (line.hasLease) this.withLease += 1;
         else
           yield {

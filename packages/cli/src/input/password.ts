@@ -8,7 +8,7 @@ import { endBy } from "../ending-signals.js";
 import { usageError } from "../errors.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
-/** The most that is read from a password file. The password's own, smaller limit is checked by the client library. */
+/** The size limit for a password file. The client library enforces a smaller limit on the password itself. */
 const FILE_BYTES_MAX = 64 * 1024;
 
 /**
@@ -80,7 +80,7 @@ export async function newPassword(context: Context, user: string, file: string |
   const option = "--new-password-file";
   if (file !== undefined) return readPassword(context, option, unescapeText(file));
   const password = await askPassword(context, `new password of ${user}: `, option);
-  // readline replaces all invalid UTF-8 with this character, which would make different passwords equal.
+  // readline turns every invalid UTF-8 sequence into U+FFFD, so two different passwords could become the same string.
   if (password.includes("\uFFFD")) throw usageError("the terminal does not send UTF-8: nothing was changed");
   if (password === (await askPassword(context, "repeat the password: ", option))) return password;
   throw usageError("the two passwords differ: nothing was changed");

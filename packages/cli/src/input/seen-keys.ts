@@ -6,8 +6,8 @@ const FIRST_SLOTS = 1024;
 
 /**
  * Remembers the last line in which each imported key appeared. A Map is limited to 2^24 entries and would keep every
- * key on the heap, so this table stores 64-bit hashes, at 16 to 32 bytes per key. A collision occurs once in thousands
- * of imports of 100 million keys, and causes only a false warning.
+ * key on the heap, so this table stores 64-bit hashes, at 16 to 32 bytes per key. Even with 100 million keys, the
+ * chance of a hash collision is below 1 in 1,000, and a collision causes only a false warning.
  */
 export class SeenKeys {
   #words = new Uint32Array(FIRST_SLOTS * SLOT_WORDS);

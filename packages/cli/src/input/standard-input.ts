@@ -7,8 +7,8 @@ import { EXIT } from "../exit-codes.js";
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * Returns standard input. For a directory or block device, Node.js would supply an empty stream and the command would
- * store an empty value, so a failing stream is returned instead.
+ * Returns standard input, or a stream that fails if the input is a directory or a block device. Node.js presents those
+ * as empty streams, which would make the command store an empty value.
  */
 export function standardInput(): Readable {
   // `bigint` avoids a bug in Node.js 20 and 22: a plain fstat of a pipe overwrites a buffer that the module loader

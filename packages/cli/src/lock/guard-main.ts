@@ -37,7 +37,7 @@ async function pause(ms: number): Promise<void> {
 async function abandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
-    // If raftkv has sent SIGTERM and is still alive, it will send SIGKILL itself, so the deadline is ignored.
+    // Once raftkv has sent SIGTERM, it is stopping the work itself, so the guard ignores the deadline.
     if (order !== null && !order.sentSigterm && machineMs() >= order.untilMs) break;
     await pause(LOOK_MS);
   }
@@ -62,8 +62,8 @@ async function guard(): Promise<void> {
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
     if (work.isOver()) return;
-    // Ctrl-Z pauses both raftkv and the work, and paused work is harmless, so the guard waits. After they resume, it
-    // waits one more round, so that raftkv can notice the lost lock and stop the work itself.
+    // Ctrl-Z pauses both raftkv and the work. Paused work is harmless, so the guard waits. When the work resumes, the
+    // guard waits once more, to give raftkv time to notice the lost lock and stop the work itself.
     const isStopped = work.isStopped();
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;

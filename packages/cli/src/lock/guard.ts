@@ -23,8 +23,9 @@ export function machineMs(): number {
 }
 
 /**
- * The guard inherits our standard error as descriptor 3 instead of 2. Node.js makes a pipe on descriptor 2
- * non-blocking. The command shares that pipe, so the command's writes would then fail whenever the pipe is full.
+ * The descriptor on which the guard inherits our standard error. If that were descriptor 2 and a pipe, Node.js in the
+ * guard would make the pipe non-blocking. The command writes to the same pipe, and would then get errors whenever the
+ * pipe is full.
  */
 export const MESSAGES_FD = 3;
 

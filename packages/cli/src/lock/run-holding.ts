@@ -19,9 +19,9 @@ const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 /** The polling interval for processes that are not our children, whose exit raises no event. */
 const LOOK_MS = 50;
-/** How long leftover processes must outlive the command before a message is printed. */
+/** How long to wait for processes that outlive the command before printing a message about them. */
 const SAY_WAITING_MS = 1_000;
-/** The minimum interval between those messages, since a background script may keep starting processes. */
+/** The minimum interval between two messages about processes that outlive the command. */
 const SAY_AGAIN_MS = 10_000;
 const NAMED_MAX = 20;
 const ORDER_MS = { least: 10, most: 1_000 };
@@ -154,12 +154,11 @@ class Holding {
   }
 
   /**
-   * Keeps sending the guard process the deadline at which it must stop the command. The deadline moves with each
-   * renewal of the lock. It is sent several times per margin (see `marginPercent`), so that the guard learns of a
-   * renewal before the old deadline passes.
+   * Keeps sending the guard process the deadline at which it must stop the command. Each renewal of the lock moves the
+   * deadline, and the guard must learn of that before the old deadline passes, so the deadline is sent frequently.
    */
   #keepOrdering(plan: WorkPlan): void {
-    // The margin is a percentage of the TTL. `remainingMs` approximates the TTL here, and never exceeds it.
+    // The margin is a percentage of the TTL. The lock was just acquired, so `remainingMs` is close to the full TTL.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
     const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
     this.#orderTimer = setInterval(() => this.#order(), everyMs);

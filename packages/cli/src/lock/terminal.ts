@@ -10,9 +10,9 @@ import type { Readable, Writable } from "node:stream";
 const ANSWER_MS = 1_000;
 
 /**
- * Checks for a controlling terminal, which ssh, sudo and psql use for prompts even when input is redirected. To keep
- * the terminal, the command must stay in our process group, because Node.js creates a new group only by starting a new
- * session.
+ * Checks whether this process has a controlling terminal. If so, the command must stay in our process group. Node.js
+ * can create a group only by starting a new session, which has no terminal, and programs such as ssh and sudo need the
+ * terminal for their prompts.
  */
 export function hasTerminal(): boolean {
   try {
@@ -34,9 +34,9 @@ function startCat(): Cat {
 }
 
 /**
- * Distinguishes Ctrl-C, which the command also received, from `kill -INT`, which must be forwarded. Forwarding a Ctrl-C
- * would be harmful, because many programs skip their cleanup on a second SIGINT. Node.js does not report a signal's
- * sender, so this class runs a `cat` in our process group and checks whether the signal killed that `cat` too.
+ * Finds out whether a signal was sent to our whole process group (Ctrl-C) or only to this process (`kill -INT`). In the
+ * first case the command has the signal already, and a second SIGINT makes many programs skip their cleanup. Node.js
+ * cannot tell the cases apart, so this class runs a `cat` in the group and checks whether the signal killed it.
  */
 export class GroupSignalProbe {
   #cat = startCat();

@@ -46,9 +46,9 @@ function exists(target: number): boolean {
 export class Work {
   readonly identity: WorkIdentity;
   readonly #onRefused: (pid: number, error: Error) => void;
-  /** The processes found by the last scan. Remembering them lets the next scan recognize orphans. */
+  /** The processes found by the last scan. The next scan uses this list to recognize those whose parent has exited. */
   #members: readonly ProcessRow[] = [];
-  /** Once true, this stays true, because the command's pid may then be reused. */
+  /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
   /** @param onRefused is called for a process that we may not signal, such as one started through sudo. */
@@ -114,8 +114,8 @@ export class Work {
   }
 
   /**
-   * Returns the command and its descendants, parents first. Signals are sent in this order, because a script whose
-   * child died first would go on to run its next line.
+   * Returns the command and its descendants, parents first, which is the order in which they are signalled. If a child
+   * were killed before its parent script, the script would go on to run its next line.
    */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");

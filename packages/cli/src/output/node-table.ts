@@ -9,7 +9,7 @@ import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { Tls } from "../connect/tls.js";
 
-/** The largest store that `quick` hashes. This many keys take about half a second, while ten million take minutes. */
+/** The most keys for which `quick` hashes a store. Hashing 20,000 keys takes about half a second. */
 const QUICKLY_HASHED_KEYS = 20_000;
 
 /** The timeout for reading a node's cluster id. It is short, so one slow node cannot delay a command for long. */
@@ -59,8 +59,8 @@ function couldBeMember({ endpoint, name }: NodeRow, member: StatusMember): boole
 }
 
 /**
- * Drops unreachable endpoints that no member has any more, because the cluster file does not track removed or moved
- * members. An endpoint that the user gave is kept, as in etcdctl, with a note that it belongs to no member.
+ * Drops the unreachable endpoints that belong to no current member. They occur because the cluster file still lists
+ * members that were removed or moved. An endpoint that the user gave is kept, with a note that no member has it.
  */
 function withoutFormerMembers(rows: readonly NodeRow[], endpoints: readonly Endpoint[]): readonly NodeRow[] {
   const members = rows.flatMap(({ status }) => status?.members ?? []);

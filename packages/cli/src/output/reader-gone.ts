@@ -28,9 +28,9 @@ interface TcpBinding {
 }
 
 /**
- * Detects that the pipe has lost its reader. This needs poll(2), which Node.js calls only while reading. A pipe handle
- * refuses to read a write-only descriptor, so a TCP handle, which accepts any descriptor, is used instead. If this
- * trick fails, the next write still ends the process.
+ * Detects that the pipe has lost its reader. Node.js notices this only on a descriptor that it is reading from, so we
+ * start a read on our end of the pipe. That end is write-only and a pipe handle would refuse to read it, so it is
+ * wrapped in a TCP handle. If this trick fails, the process still exits at its next write.
  */
 function watchPipe(): void {
   try {

@@ -5,7 +5,7 @@ import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptio
 
 export * from "@raftkv/node";
 
-/** Adds etcd's API, unless `parts` has `lendTo`. Programs written for 0.2.0 may set that field to disable the API. */
+/** Adds etcd's API to `parts`, unless `parts` has a `lendTo` field, which 0.2.0 programs set to disable that API. */
 function withProtocols(parts: NodeParts): NodeParts {
   return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
 }

@@ -114,6 +114,6 @@ function filled(client: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn
 }
 
 export async function txnOf(client: Client, plan: TxnPlan): Promise<{ readonly txn: Txn<Uint8Array> }> {
-  // A Txn has a `then` method, so it is wrapped to stop the promise from treating it as a thenable.
+  // A Txn has a `then` method, so `await` would mistake it for a promise. Wrapping it in an object prevents that.
   return { txn: filled(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };
 }

@@ -158,7 +158,7 @@ async function startAndStay(
   // An interrupted start exits with an error, so that `cluster start --detach && …` does not continue.
   const cutOff = stop.exitCode();
   if (cutOff === null) {
-    // `late` names the nodes that are still starting. They are only reported, since the cluster serves without them.
+    // A node that is still starting is not an error, because the cluster serves without it.
     if (late !== null) tell(late);
     const ended = endedNodes(cluster);
     await sayServing(context, cluster, ended, options);

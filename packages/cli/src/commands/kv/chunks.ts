@@ -77,7 +77,10 @@ export async function countOrdinary(
   return count;
 }
 
-/** Yields the pages of a range without the chunks of `streams`. It seeks past a long stream instead of reading it. */
+/**
+ * Yields the pages of a range without the chunks of `streams`. If a page ends inside a stream, the next read starts
+ * after that stream, so a long stream is not read in full.
+ */
 export async function* ordinaryPages(
   client: Client,
   span: Span,

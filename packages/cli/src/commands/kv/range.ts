@@ -29,7 +29,7 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
   readonly consistency: "linearizable" | "serializable";
 }
 
-/** On a terminal a new table starts after this many rows, since a table is buffered to compute its column widths. */
+/** The most rows in one table on a terminal. A table is buffered in memory, so a longer range gets several tables. */
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
 

@@ -53,9 +53,9 @@ async function chunkTest(client: Client): Promise<(event: Event) => Promise<bool
     const name = streamOfKey(key);
     if (name === null) return false;
     if (kv !== null) return recordsOfKey(kv) !== null;
-    // A delete event has no value, so the key's previous value is read instead. Trimming a stream deletes thousands of
-    // chunks in a row, so once one deleted key has proved to be a chunk, the next ones of that stream are assumed to
-    // be.
+    // A delete event has no value to check, so the key's previous value is fetched. Trimming a stream deletes thousands
+    // of chunks in a row, and a fetch for each would be slow. After the first chunk, further deletions in the same
+    // stream are therefore assumed to be chunks.
     if (Buffer.compare(name, lastStream) === 0) return true;
     const before = await client.get(key, { revision: revision - 1 }).catch(() => null);
     if (before !== null && recordsOfKey(before) === null) return false;

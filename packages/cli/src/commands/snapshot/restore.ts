@@ -176,8 +176,8 @@ function tell(
     });
     return;
   }
-  // `hash` covers the keys and values, and is set only with --control. The user can compare it with the output of
-  // `snapshot inspect`. `stateHash` is not printed: a restore drops all sessions, so that hash would not match.
+  // `hash` is the hash of the restored keys and values, or null without --control. It is printed so that the user can
+  // compare it with the output of `snapshot inspect`.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);

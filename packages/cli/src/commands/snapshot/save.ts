@@ -84,7 +84,7 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   }
 }
 
-/** Rejects a snapshot from the wrong cluster, which may have taken over the ports of a stopped local cluster. */
+/** Rejects a snapshot from the wrong cluster. Another cluster may be using the ports of a stopped local cluster. */
 function requireWantedCluster(
   context: Context,
   { endpoints }: SaveArguments,
@@ -210,8 +210,8 @@ async function receive(
     format: () => "saving {bar} {percentage}%",
     line: (percent) => `saving: ${percent}%`,
   });
-  // A snapshot contains the history in revision order, and then the keys. Progress is measured as the revision reached
-  // plus the number of keys received.
+  // A snapshot contains the history in revision order, followed by the keys. Each revision and each key counts as one
+  // step of progress, so the total is `head.revision + head.keys`.
   let [revision, keys] = [0, 0];
   const parser: SnapshotFileParser = new SnapshotFileParser("the received snapshot", {
     record: (key) => {

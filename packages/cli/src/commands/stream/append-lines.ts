@@ -40,8 +40,8 @@ export class LineAppender {
   }
 
   /**
-   * Appends all lines, and throws the first failure. `rest` is read only after `first` is acknowledged, so that another
-   * appender can retry with the same input if the first batch fails.
+   * Appends all lines, and throws the earliest failure. The lines in `rest` are not consumed until the lines in `first`
+   * are acknowledged. If `first` is rejected, the caller can therefore retry with the same input.
    */
   async run({ first, rest }: Ahead): Promise<void> {
     let stopped: unknown = null;

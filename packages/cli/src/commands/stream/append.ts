@@ -31,7 +31,7 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
 const TIMEOUT = "5s";
 /** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
 const NO_TIMEOUT_MS = 24 * 86_400_000;
-/** A one-hour session. The cluster needs the session to recognize a resent batch after a network outage (F3). */
+/** The session lasts an hour, so that the cluster can still deduplicate a resent batch after a long outage (F3). */
 const LONG_SESSION = { sessionTtlMs: 3_600_000 };
 /** After a signal, the time allowed for flushing the pending lines, and again for closing the session. */
 const ENDING_MS = 1_000;

@@ -8,7 +8,10 @@ import { recordLines } from "./record-lines.js";
 const ENDS_WITHIN_MS = 100;
 /** The maximum number of reads in the first batch. A pipe delivers up to 64 KiB per read. */
 const PIECES_MAX = 16;
-/** How far to read ahead in a pipe. It is large, since a producer's exit shows only once all its output is read. */
+/**
+ * The most bytes buffered from a pipe. The limit is high because we cannot see that the pipe has closed until we have
+ * read all of its data.
+ */
 const AHEAD_BYTES = 64 * 1024 * 1024;
 /** The approximate memory overhead of one buffered piece. */
 const PIECE_BYTES = 256;

@@ -36,7 +36,7 @@ function startOf({ backwards, from, last, since }: ReadArguments): StreamReadOpt
   if (since === undefined) return {};
   const timestampMs = parseMoment("--since", since, Date.now());
   if (!backwards) return { from: { timestampMs } };
-  // --since selects the same records in both directions, so a backward read ends at that time.
+  // A backward read starts at the newest record, so the time in --since is where the read ends.
   return timestampMs === 0 ? {} : { end: { timestampMs: timestampMs - 1 } };
 }
 

@@ -4,7 +4,7 @@ import { chunksOf } from "../../input/json-lines.js";
 
 const LF = 10;
 const CR = 13;
-/** No cluster accepts a larger record, even allowing for hex encoding. */
+/** The longest line. It is enough for the largest record that any cluster accepts, written in hex. */
 const LINE_BYTES_MAX = 512 * 1024 * 1024;
 const MARKS = [
   { encoding: "utf-8", bytes: Buffer.from("efbbbf", "hex") },
