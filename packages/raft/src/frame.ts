@@ -182,7 +182,7 @@ function writeSafeInteger(target: Buffer, offset: number, value: number): void {
 function readSafeInteger(source: Buffer, offset: number): number {
   const high = readUint32(source, offset + 4);
   const low = readUint32(source, offset);
-  // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
+  // Small values skip the multiplication. V8 would compute it as a double, which slows down later arithmetic.
   if (high === 0) return low;
   const value = high * TWO_POW_32 + low;
   if (!Number.isSafeInteger(value)) throw new FrameError(`a number at byte ${offset} is above 2^53 - 1`);

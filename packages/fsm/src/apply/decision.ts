@@ -85,7 +85,7 @@ function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext,
   };
 }
 
-/** Handles an append that needed a store lookup first, because the stream is new or `lookAhead` was due. */
+/** Handles an append that needed a store lookup first: one that creates its stream, or that ran `lookAhead`. */
 function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const conclude = (): CommandResult => {
     const appends = new StagedAppends(state);

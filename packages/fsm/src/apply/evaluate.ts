@@ -69,7 +69,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "leaseGrant":
       return grantLease(command.ttlMs, command.chosen ?? null, context);
     case "leaseRevoke":
-      // The lease does not exist, because revoking an existing lease is handled by `decide`.
+      // Revoking an existing lease goes through `decide`, so a revoke that arrives here names an unknown lease.
       return refused("LEASE_NOT_FOUND", { lease: command.lease });
     case "leaseKeepAlive": {
       const keepAlive = (lease: number) => ({ lease, ttlMs: state.leases.keepAlive(lease, state.logTimeMs) });
@@ -170,12 +170,12 @@ function grantLease(
 ): CommandResult {
   const { leases, leaseIds } = state;
   const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
-  // A chosen id that is negative or too large is mapped to a substitute lease number. That number is taken if a live
-  // lease has it, or if old versions of keys still use it for a different id.
+  // Keys store a lease as a number, and a chosen id that is negative or too large gets a substitute number. The grant
+  // is refused if a live lease has the same number, or if the number still maps to a different id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
     return refused("LEASE_EXISTS", { lease });
-  // A lease's number is the entry's index, or a spare number if the index is taken. Here both are taken. The session
-  // does not record OVERLOADED, so a retry is executed again, at a new index and thus with a new number.
+  // Without a chosen id, the number is derived from the entry's index, and here that number is already taken. A retry
+  // will get a new index and so a new number. OVERLOADED allows the retry, because sessions do not record it.
   if (leases.has(lease)) return refused("OVERLOADED", { lease });
   const { leasesMax } = state.settings;
   if (leases.size >= leasesMax) return refused("OVERLOADED", { leasesMax });

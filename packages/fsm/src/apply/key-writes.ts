@@ -55,7 +55,7 @@ export function resolveIncrement(
   return { put: { kind: "put", key, value: counterText(sum), lease, wantPrevious: false }, sum };
 }
 
-/** Returns null unless the text is a canonical decimal integer. An increment of "007" would lose the zeros. */
+/** Parses a decimal integer, or returns null. Text such as "007" is rejected, as an increment would drop its zeros. */
 function parseCounter(text: Uint8Array): number | null {
   const from = text[0] === MINUS ? 1 : 0;
   if (text.length === from || (text[from] === ZERO && text.length > 1)) return null;

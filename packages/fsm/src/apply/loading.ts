@@ -145,7 +145,7 @@ class Loader implements Loaded {
   readonly #current: CurrentKeys;
   readonly #written: KeyRange[] = [];
   readonly #appendedTo = new Set<string>();
-  /** How many more keys the gets may scan without returning them. The limit exists because scans block writes (C7). */
+  /** How many more keys the gets may scan without returning them. Scans are limited because they block writes (C7). */
   readonly #skips: { left: number };
   #compared = 0;
   /** The number of keys found so far by range deletes and by the gets in `stale`. */

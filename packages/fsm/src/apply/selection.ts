@@ -40,8 +40,8 @@ export function sortEntries(entries: KeyValue[], { order }: TxnGet, sortBy: Sort
 }
 
 /**
- * Executes a get on a range that the transaction has not written to. A result that exceeds `allowance` is cut short.
- * The caller can detect this, because `more` is set although the result has fewer entries than the get's limit.
+ * Executes a get on a range that the transaction has not written to. A result that exceeds `allowance` is truncated. A
+ * truncated result has `more` set but fewer entries than the get's limit, which lets the caller recognize it.
  */
 export async function readSelection(
   get: TxnGet,

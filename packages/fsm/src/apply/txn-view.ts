@@ -30,7 +30,7 @@ interface Written {
 export class TxnView {
   readonly #before: KeysBefore;
   readonly #written = new Map<string, Written>();
-  /** The entries of #written that had a put. `keys` scans this set, because #written can hold 100,000 deletes. */
+  /** The entries of #written that had a put. Range reads scan only these, as #written can hold 100,000 deletes. */
   readonly #puts = new Set<Written>();
   /** Deleted ranges with more than NOTED_KEYS_MAX keys. */
   readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];

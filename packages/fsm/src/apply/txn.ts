@@ -42,7 +42,7 @@ export function evaluateTxn(txn: Txn, { batch, state }: EntryContext): CommandRe
   return { kind: "txn", revision: batch.revision, ...outcome };
 }
 
-/** Executes a transaction that reads ranges. Evaluating it can take as long as writing, so both phases yield often. */
+/** Executes a transaction that reads ranges. It may touch many keys, so it yields while evaluating and writing. */
 export function decideTxn(txn: Txn, { batch, state, logTimeMs }: DecisionContext, loaded: Loaded): Decision {
   const plan = new TxnPlan(new TxnView(batch), state, logTimeMs, loaded);
   let outcome: TxnOutcome | Refused | null = null;
@@ -103,8 +103,8 @@ class TxnPlan {
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
   /**
-   * The keys that were put or incremented, or that were deleted after an append. The transaction is refused if one of
-   * these keys is in the range of a stream that the transaction creates.
+   * The ordinary keys that this transaction wrote, which `#keyOfNewStream` checks against the streams that the
+   * transaction creates. A deleted key is listed only if the delete came after an append.
    */
   readonly #touched: Uint8Array[] = [];
   #answerBytes = 0;
@@ -293,7 +293,7 @@ class TxnPlan {
       yield;
     }
     const more = entries.length < matching.length;
-    // A get in key order that hits its limit reports no count, as in `#get`, unless `countAll` is set.
+    // A get in key order normally stops at its limit and reports no count. This path does the same, unless `countAll`.
     return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
   }
 

@@ -7,7 +7,7 @@ export function isAllKeys({ start, end }: KeyRange): boolean {
   return end === null && (start.length === 0 || (start.length === 1 && start[0] === 0));
 }
 
-/** If the change allows or denies all keys, returns it with the range that starts at the empty key. */
+/** Normalizes a change that grants or revokes access to all keys, so that its range starts at the empty key. */
 export function withOneAllKeys(change: UsersChange): UsersChange {
   const { range } = ALL_KEYS;
   if (change.kind === "roleDeny" && isAllKeys(change.range)) return { ...change, range };

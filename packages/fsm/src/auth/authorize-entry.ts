@@ -64,8 +64,9 @@ export function authorizeEntry(
 
 /**
  * Only a session's owner may use the session, because session ids can be guessed and sessions hold results (A5).
- * A session opened before authentication was enabled has no owner. A client may claim such a session only if its entry
- * acknowledges all stored results. The results are then discarded, so the client cannot read them.
+ *
+ * A session opened before authentication was enabled has no owner yet. A client may claim such a session only with an
+ * entry that acknowledges all stored results. Acknowledged results are discarded, so the client cannot read them.
  */
 function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
@@ -83,9 +84,11 @@ export function ownerOf({ user, isForwarded }: CommandReader, { users }: Machine
 }
 
 /**
- * Finishes authorizing an entry. `forbidden` holds the leases with a key that the user may not write. A command that
- * names such a lease is refused, without revealing the key. The exception is a keep-alive that also names permitted
- * leases. The permitted leases are renewed, and each forbidden lease is replaced by lease 0, which never exists.
+ * Finishes authorizing an entry. `forbidden` holds the leases that have a key which the user may not write. A command
+ * that names a forbidden lease is refused.
+ *
+ * A keep-alive that names both permitted and forbidden leases still runs. Each forbidden lease in it is replaced by 0,
+ * which is never a lease id, so only the permitted leases are renewed.
  */
 export function withoutForbidden(
   command: Command | null,
@@ -99,9 +102,9 @@ export function withoutForbidden(
 }
 
 /**
- * Answers the retry of a command whose user has since lost the permission. `kept` is the original result. If the
- * command was executed, the answer is `notKept`, which confirms the execution without showing the result. A denial
- * would wrongly tell the client that the command had no effect (C1).
+ * Answers a retry from a user who has lost the permission since the first attempt. `kept` is that attempt's result. If
+ * the first attempt took effect, a denial would wrongly tell the client that nothing happened (C1). The answer is
+ * `notKept` instead, which confirms that the command ran but does not show its result.
  */
 export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
   if (kept.kind === "refused") return denial;

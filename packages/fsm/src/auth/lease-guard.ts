@@ -35,7 +35,10 @@ export class LeaseGuard {
     return forbidden;
   }
 
-  /** Drops the cached users who may not write `key`. Must be called whenever an entry may attach `key` to the lease. */
+  /**
+   * Must be called whenever an entry may attach `key` to the lease. A user who may not write `key` would now fail the
+   * check, so such users are dropped from the cache.
+   */
   attaching(lease: number, key: Uint8Array): void {
     const passed = this.#passed.get(lease);
     const mayWrite = (rights: Rights): boolean => rights.writable.has(key);

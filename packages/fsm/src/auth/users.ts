@@ -23,7 +23,7 @@ export const MEMBER_USER = 1;
 
 export interface User {
   readonly name: string;
-  /** The user's initial `number`. It never changes, so sessions use it to identify their owner. */
+  /** A permanent id, equal to the user's first `number`. Sessions identify their owner by this id. */
   readonly id: number;
   /**
    * Identifies the user in entries and login tokens. A password change assigns a new number, which invalidates the

@@ -50,8 +50,8 @@ export class ByteReader {
     let low = 0;
     for (let shift = 0; shift < 32; shift += 8) low |= this.byte() << shift;
     const high = this.byte() + this.byte() * 0x100;
-    // Skips the multiplication if `high` is 0. V8 would make even 0 * 2 ** 32 a double, which slows down later
-    // arithmetic.
+    // V8 computes `high * 2 ** 32` as a double even if `high` is 0, and doubles slow down later arithmetic. Small
+    // values therefore skip the multiplication.
     return high === 0 ? low >>> 0 : high * 2 ** 32 + (low >>> 0);
   }
 

@@ -76,7 +76,10 @@ export interface ChosenLease {
 export interface StreamUpkeep {
   readonly kind: "streamUpkeep";
   readonly name: Uint8Array;
-  /** The stream's settings version when the trim point `seq` was computed. `seq` is ignored if the version is stale. */
+  /**
+   * The version of the stream's settings from which the trim point `seq` was computed. If the settings have changed
+   * since then, `seq` is ignored.
+   */
   readonly version: number;
   readonly seq: number;
   /** The cluster's wall-clock time (F11), or 0 if no majority agrees on it. With 0, nothing is removed by age. */
@@ -92,8 +95,9 @@ export interface Envelope {
   /** The client has received the results of all sequence numbers below this one. */
   readonly answeredBelow: number;
   /**
-   * The sequence number that must be applied first, or 0. If the predecessor was refused, this command is refused
-   * permanently. Acknowledging a refusal erases it, so a client must not do that while a successor may be in flight.
+   * The sequence number of a command that must succeed before this one, or 0. If that predecessor was refused, this
+   * command is refused permanently. The session forgets a refusal once the client acknowledges it, so the client must
+   * not acknowledge a refused command while a successor may be in flight.
    */
   readonly predecessor: number;
   /** The requesting user's number. Absent or 0 if there is no user. */

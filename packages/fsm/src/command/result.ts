@@ -52,7 +52,7 @@ export type CommandResult =
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
-  /** Answers a retry whose original result was too large to keep, or is hidden from the user. It ran at `revision`. */
+  /** Answers a retry of a command that ran at `revision`, if the result was too large to keep or is now forbidden. */
   | { readonly kind: "notKept"; readonly revision: number }
   | Refused;
 
@@ -129,7 +129,7 @@ export interface Refused {
   readonly facts: Readonly<Record<string, number>>;
   /** The key for which a permission is missing, truncated if it is long. */
   readonly key?: Uint8Array;
-  /** The stream that caused the refusal, since a transaction may name several, and that stream's current fence. */
+  /** The stream that caused the refusal, and its current fence. A transaction may append to several streams. */
   readonly stream?: { readonly name: Uint8Array; readonly fence: Uint8Array };
 }
 
@@ -137,7 +137,7 @@ export function refused(code: RefusalCode, facts: Readonly<Record<string, number
   return { kind: "refused", code, facts };
 }
 
-/** A stream name in a refusal is truncated to this length, because sessions store refusals without a size limit. */
+/** A stream name in a refusal is truncated to this length, because sessions keep refusals in memory for retries. */
 const REFUSED_NAME_BYTES_MAX = 128;
 
 /** Creates a refusal that names a stream. The name is copied, because the refusal outlives the entry's buffer. */

@@ -174,7 +174,7 @@ interface Writes {
   readonly deletes: { readonly start: string; readonly end: string | null }[];
 }
 
-/** A key has one version per revision, so, as in etcd, no branch may put a key twice or both put and delete it. */
+/** As in etcd, a branch may not put a key twice, or both put and delete it. A key has one version per revision. */
 function checkWrites(txn: Txn): Writes {
   const then = writesOf(txn.then);
   const otherwise = writesOf(txn.else);

@@ -73,7 +73,7 @@ export class KeptResults {
     if (number > this.#below) this.#below = number;
     if (this.#end < this.#below) this.#end = this.#below;
     const { span } = this;
-    // A mostly empty ring is shrunk. Session limits count only slots in use, so they would not bound its memory.
+    // The session limits count only the slots in use. A mostly empty ring is shrunk so that they also bound memory.
     if (this.#slots.length > SLOTS_KEPT && 4 * span < this.#slots.length) this.#resize(span);
   }
 

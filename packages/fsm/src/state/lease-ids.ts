@@ -46,7 +46,7 @@ export class LeaseIds {
     }
   }
 
-  /** Drops the handles of leases that ended below the compaction floor, since no readable version uses them. */
+  /** Drops the handles of leases that ended below the compaction floor. No readable version of a key refers to them. */
   compacted(floor: number): void {
     for (const oldest of this.#ended) {
       if (oldest.endedAt >= floor) break;

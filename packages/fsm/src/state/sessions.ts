@@ -105,9 +105,11 @@ export class Sessions {
   }
 
   /**
-   * A pipelined command can name a predecessor that must succeed first. If the predecessor was refused, this method
-   * refuses the command permanently, so that no append overtakes a failed one. An acknowledged predecessor is not
-   * checked, because a client acknowledges a failure only when no successor is in flight (F3).
+   * A pipelined command can name a predecessor that must succeed first. If the predecessor was refused, the command is
+   * refused permanently, so that no append overtakes a failed one.
+   *
+   * A predecessor that the client has acknowledged counts as a success. That is safe because a client acknowledges a
+   * failure only when no successor is in flight (F3).
    */
   predecessorRefusal(session: Session, { answeredBelow, predecessor }: Envelope): Refused | null {
     if (predecessor === 0 || predecessor < answeredBelow) return null;
@@ -203,9 +205,9 @@ export class Sessions {
    * A session needs one slot per sequence number, from its oldest unacknowledged command to its newest. Returns whether
    * growing the session to `span` slots would exceed `allResultsMax`, the limit over all sessions.
    *
-   * Two cases are always allowed. A session may grow to its fair share of the limit, so that a client that never
-   * acknowledges results cannot block the others. A command may also fill a gap between slots in use. Such a command
-   * needs no new slot, and the client cannot acknowledge later results until the command has run.
+   * Two cases are allowed even beyond the limit:
+   * - The command needs no new slot. Refusing it would free nothing, and would hold up the client's acknowledgments.
+   * - The session stays within its fair share. A client that never acknowledges then cannot block other clients.
    */
   #exceedsSpanLimit(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;

@@ -86,8 +86,8 @@ export function writeSettings(writer: ByteWriter, settings: Partial<Settings>): 
 }
 
 /**
- * Throws `NewerFormatError` if the `logFormat` setting is too new. Settings added by newer formats are encoded after
- * `logFormat`, so this error is thrown before an unknown setting is reached.
+ * Throws `NewerFormatError` if the `logFormat` setting is too new. A newer version may also have written unknown
+ * settings. They are encoded after `logFormat`, so the caller gets this error and not a decoding error.
  */
 export function readSettings(reader: ByteReader, knownFormat: number = LOG_FORMAT): Partial<Settings> {
   const settings: { -readonly [Name in keyof Settings]?: Settings[Name] } = {};

@@ -137,7 +137,7 @@ function positionAfter(
   return { seq: seq + count, offset: offset + records.length, ordinal: ordinal + 1, timestampMs };
 }
 
-/** `timestampMs` is the timestamp of the first added chunk. */
+/** Moves the stream's tail past newly appended chunks. `timestampMs` is the timestamp of the first new chunk. */
 function advance(stream: Stream, timestampMs: number, tail: ChunkPosition, streams: Streams): void {
   streams.changing(stream);
   if (stream.isEmpty) stream.head = { ...stream.tail, timestampMs };

@@ -23,9 +23,9 @@ export function refuseStreamKey(key: Uint8Array, state: MachineState): Refused |
 }
 
 /**
- * A stream stores its records under keys of the form name, zero byte, 16 digits. This refuses to create an ordinary key
- * of that form, but existing keys stay writable. The check applies only once the cluster has created a stream, so that
- * programs which predate streams can still write such keys.
+ * Refuses to create an ordinary key that looks like a stream's key: a name, a zero byte and 16 digits. Such a key stays
+ * writable if it already exists. The check is off until the cluster creates its first stream, so that programs which
+ * predate streams keep working.
  */
 export function refuseChunkLikeKey(
   key: Uint8Array,

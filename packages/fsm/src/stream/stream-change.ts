@@ -16,7 +16,7 @@ import type { ChunkSource } from "./seek.js";
 import type { Stream } from "./stream.js";
 import type { Streams } from "./streams.js";
 
-/** The most chunks that the entry deleting a stream removes. The name stays reserved until all chunks are gone. */
+/** Deleting a stream removes at most this many chunks at once. The name stays reserved until all chunks are gone. */
 const DELETE_CHUNKS_MAX = 10_000;
 /** The most chunks that a trim or upkeep removes at once. The limit is low because later entries have to wait. */
 const TRIM_CHUNKS_MAX = 1_000;

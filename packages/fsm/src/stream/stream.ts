@@ -9,7 +9,7 @@ import {
   writeStreamSettings,
 } from "../command/stream-codec.js";
 
-/** The number of appends between checks of `Stream.isBlankAhead`. A check costs as much as hundreds of appends save. */
+/** Refreshing `Stream.isBlankAhead` is expensive, so it is done only once per this many appends. */
 export const APPENDS_PER_LOOK = 1_024;
 
 /**
@@ -30,7 +30,7 @@ export class Stream {
   head: ChunkPosition;
   /** The sequence number of the next record. */
   next = 0;
-  /** The other fields of `tail`. Storing `tail` as an object would allocate on every append and burden the GC. */
+  /** These three fields and `next` make up `tail`. They are separate numbers so that no object is kept per append. */
   #offset = 0;
   #ordinal = 0;
   #timestampMs = 0;
@@ -47,7 +47,7 @@ export class Stream {
    * chunk is written without looking up its previous version. The flag is not replicated and only affects speed (F1).
    */
   isBlankAhead = false;
-  /** The number of standalone appends until `lookAhead` checks `isBlankAhead` again. */
+  /** The number of standalone appends until `lookAhead` refreshes `isBlankAhead`. */
   appendsUntilLook = APPENDS_PER_LOOK;
 
   constructor(id: number, name: Uint8Array, startSeq: number) {

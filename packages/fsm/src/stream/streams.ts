@@ -29,8 +29,8 @@ export class Streams {
   appended = 0;
   readonly vacated = new VacatedNames();
   /**
-   * The names of streams about to be created whose key range was found empty. The set holds each command's own name
-   * buffer and compares by identity, so a later command with the same name never sees a stale result.
+   * The names of streams that are about to be created and whose key range was just found empty. The set compares name
+   * buffers by identity, and each command has its own buffer. A finding thus applies only to the command that made it.
    */
   readonly foundBlank = new WeakSet<Uint8Array>();
 

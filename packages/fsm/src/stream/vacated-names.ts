@@ -5,9 +5,10 @@ const LONG_CHUNKS = 1_000;
 const NAMES_MAX = 4_096;
 
 /**
- * Creating a stream scans its key range for ordinary keys. If a long stream with the same name was deleted, that scan
- * crosses many tombstones and delays all later entries. This cache avoids the scan by remembering such names until an
- * ordinary key is written in their range. It is not replicated, since the scan gives the same answer (F1).
+ * Remembers the names of large deleted streams, whose key ranges are known to hold no ordinary keys. Creating a stream
+ * normally scans its range for such keys. Here the scan would cross many tombstones and delay all later entries, so it
+ * is skipped. A name is forgotten when an ordinary key is written in its range. The cache is not replicated, since the
+ * scan would give the same answer (F1).
  */
 export class VacatedNames {
   /** Oldest first. A name is kept even if a new stream reuses it, because the old stream's tombstones remain. */

@@ -31,14 +31,14 @@ export class Calendar {
   isHeld = false;
   readonly history = new HistoryAges();
   #state: (typeof STATES)[number] = "current";
-  /** How far the wall clock was set back. A later jump forward by this amount is not counted as a gap. */
+  /** How far the wall clock has been set back. When the clock later catches up, that jump is not counted as a gap. */
   #setBackMs = 0;
 
   get isCurrent(): boolean {
     return this.#state === "current";
   }
 
-  /** Records in `history` when `revision` was current, unless a gap of unknown length is still to be added. */
+  /** Adds a sample to `history`. Elapsed time is uncertain while a gap is unmeasured, so no sample is taken then. */
   advancing(fromMs: number, toMs: number, revision: number): void {
     if (this.isCurrent) this.history.advancing(fromMs + this.skippedMs, toMs + this.skippedMs, revision);
   }
@@ -58,8 +58,8 @@ export class Calendar {
   agree(originMs: number): void {
     let gapMs = this.originMs === 0 ? 0 : originMs - this.originMs;
     if (gapMs < -CLOCK_TOLERANCE_MS) this.#setBackMs -= gapMs;
-    // A forward jump may just undo an earlier setback, and that part of the jump is not a gap. Clock corrections are
-    // seldom exact, so any jump of at least half of `#setBackMs` is treated as a correction.
+    // If the clock was set back earlier, a forward jump may only be a correction. Corrections are seldom exact, so any
+    // jump of at least half of the setback counts as one. Only the part of the jump beyond the setback is then a gap.
     else if (gapMs >= this.#setBackMs / 2) {
       const returnedMs = Math.min(gapMs, this.#setBackMs);
       gapMs -= returnedMs;

@@ -3,7 +3,7 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 
 /** The last revision in each interval of this length is sampled. */
 const SLOT_MS = 100;
-/** Samples are thinned out until their distance is about this fraction of their age. A year needs a few hundred. */
+/** Older samples are kept further apart: about this fraction of their age. A year needs a few hundred samples. */
 const SPACING = 1 / 10;
 
 interface Sample {

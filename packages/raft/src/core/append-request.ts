@@ -32,7 +32,7 @@ export function handleAppendRequest(state: RaftState, message: AppendRequest): v
     state.outbox.saveEntriesFrom(from);
   }
   acknowledge(state, message, end);
-  // Entries after `end` may be from another leader, so they must not be committed (figure 3.1, step 5).
+  // This log's entries after `end` were not checked against the leader's, so they stay uncommitted (figure 3.1).
   advanceCommit(state, logIndex(Math.min(message.commitIndex, end)));
 }
 

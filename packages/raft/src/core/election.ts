@@ -18,7 +18,7 @@ export function campaign(state: RaftState): void {
   if (isPromised(state)) return;
   restartElectionTimer(state);
   if (!mayCampaign(state)) {
-    // A learner cannot campaign, but it still forgets the leader so that waiting reads are rejected.
+    // A non-voter cannot campaign, but it still forgets the silent leader so that waiting reads are rejected.
     if (state.leader !== null) becomeFollower(state, state.currentTerm, null);
     return;
   }
@@ -120,7 +120,7 @@ export function handleVoteRequest(state: RaftState, message: VoteRequest): void 
   const free = state.votedFor === message.from || (state.votedFor === null && state.leader === null);
   // A promise to honor the old leader's lease still holds after this server has moved to a new term (R8, R19).
   const bound = isPromised(state) && state.promisedTo !== message.from && !message.transfer;
-  // The configuration is not consulted, so a learner votes too when asked (R5).
+  // This server votes even if it is a learner in its own configuration, which may be out of date (R5).
   const mayVote = free && (!bound || state.votedFor === message.from);
   const granted = mayVote && isUpToDate(state, message.lastLogTerm, message.lastLogIndex);
   const response: VoteResponse = {
@@ -177,7 +177,7 @@ function recordVote(state: RaftState, voter: ServerId, granted: boolean): void {
 
 /**
  * Detects a likely split vote: nobody has won, some voters have rejected, and at most one voter has not answered. The
- * silent voter is probably the failed leader, so waiting for it would waste a full election timeout.
+ * silent voter is probably the failed leader, so the candidate retries soon instead of waiting for its answer.
  */
 function isSplit({ log, votes }: RaftState): boolean {
   const { voters, outgoing } = log.configuration;

@@ -1,7 +1,7 @@
 import { SizeSums } from "./size-sums.js";
 
 const CHUNK_ENTRIES = 4096;
-/** Sizes stay exact for this many chunks behind the commit index. A lagging follower is usually within that range. */
+/** Entries keep exact sizes until they are this many chunks behind the commit index. Few followers lag further. */
 const EXACT_CHUNKS = 16;
 
 /**

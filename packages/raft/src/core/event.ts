@@ -23,7 +23,7 @@ export type RaftEvent<P extends Proposal = Proposal> =
   | { readonly kind: "applied"; readonly index: LogIndex }
   /** Requests the read index for a linearizable read. `readId` is returned in a grant or a rejection. */
   | { readonly kind: "read"; readonly readId: number }
-  /** Like `read`, but never granted by a lease. Used to retry a read whose lease expired too soon (R19). */
+  /** Like `read`, but always confirmed by a majority. Retries a read whose lease expired before the answer (R19). */
   | { readonly kind: "readByMajority"; readonly readId: number }
   /** Messages in flight to the peer may have been lost. A leader goes back to probing it. */
   | { readonly kind: "unreachable"; readonly peer: ServerId }

@@ -9,16 +9,17 @@ export function handleStoreDamaged(state: RaftState): void {
   if (state.isStoreDamaged) return;
   state.isStoreDamaged = true;
   drawElectionTimeout(state);
-  // Snapshots are read from the store, so the transfers in progress have failed.
+  // Outgoing snapshots are read from the damaged store, so they are marked as failed.
   for (const [peer, progress] of state.progress) {
     if (progress.state === "snapshot" && !isWitness(state, peer)) progress.snapshotDone(false);
   }
 }
 
 /**
- * Whether a snapshot at `index`, from any member, may replace the damaged store while the log is kept (R26). A snapshot
- * below the applied index could leave a gap between the store and the log. The snapshot's entries must also be
- * committed and durable here, or a crash could leave a store that is ahead of the log or contradicts it (S2).
+ * Whether a snapshot at `index`, from any member, may replace the damaged store while the log is kept (R26).
+ * - The snapshot must reach the applied index, because the log may already be compacted up to there.
+ * - This server must have committed and synced its log up to `index`. Otherwise a crash could leave a store that is
+ *   ahead of the log or contradicts it (S2).
  */
 export function mayRestoreStore(state: RaftState, index: LogIndex): boolean {
   if (!state.isStoreDamaged || index < state.appliedIndex) return false;
@@ -29,9 +30,8 @@ export function handleStoreRestored(state: RaftState, index: LogIndex): void {
   invariant(index < state.applyFrom, "a restored store holds only what is committed here (R26)");
   state.isStoreDamaged = false;
   if (index > state.appliedIndex) state.appliedIndex = index;
-  // A leader timestamps its entries with a clock that starts when the first entry of its term is applied (F5). If the
-  // snapshot already covers that entry, the entry is never applied here and the clock never starts. The leader
-  // therefore steps down.
+  // A leader starts its clock for entry timestamps when it applies the first entry of its term (F5). The restored
+  // snapshot may have skipped that entry, and then the clock would never start. A leader steps down to avoid this.
   if (state.role === "leader") becomeFollower(state, state.currentTerm, null);
   else drawElectionTimeout(state);
 }

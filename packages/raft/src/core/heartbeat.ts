@@ -63,7 +63,7 @@ export function handleHeartbeatResponse(state: RaftState, message: HeartbeatResp
 
 /**
  * A leader that has not heard from a majority for an election timeout steps down (R7, thesis §6.2). Such a leader
- * cannot commit, yet its heartbeats would stop any followers that receive them from electing a new leader.
+ * cannot commit. If it stayed, its heartbeats could still reach followers and keep them from electing a new leader.
  */
 export function checkQuorum(state: RaftState): void {
   const { options, progress } = state;

@@ -73,7 +73,7 @@ export function tickTransfer(state: RaftState): void {
 export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
   const stale = message.lastLogIndex !== state.log.lastIndex || state.leader !== message.from;
   if (stale || state.role !== "follower" || !isVoter(state.log.configuration, state.options.id)) return;
-  // If elected, a server with a damaged store would just pass leadership on, perhaps to another such server (R26).
+  // A server with a damaged store declines, because as leader it would only have to pass leadership on (R26).
   if (state.isStoreDamaged) return;
   // A transfer skips the pre-vote, and voters grant their votes even while they hear from the leader (§3.10, R4).
   startElection(state, { transfer: true });
@@ -83,8 +83,9 @@ export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
  * Picks the most up-to-date voter that is not a witness and was heard from recently. Voters that failed to take over
  * before are tried last.
  *
- * A tie goes to the next id after this server's own, wrapping around. If ties always went to the lowest id, two servers
- * with full disks could pass leadership back and forth forever, since a leader with a full disk hands over (W12).
+ * A tie goes to the next id after this server's own, wrapping around, so repeated transfers reach every voter. This
+ * matters because a leader with a full disk transfers leadership (W12). If the lowest id always won, two servers with
+ * full disks could pass leadership back and forth forever.
  */
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
@@ -110,7 +111,7 @@ function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
   return a > own === b > own ? a < b : a > own;
 }
 
-/** Outgoing voters of a joint configuration may lead too, as they may be the only ones with all the data (R24). */
+/** A voter that is leaving a joint configuration may still lead. It may be the only server with all data (R24). */
 function mayLead(state: RaftState, id: ServerId): boolean {
   return id !== state.options.id && isVoter(state.log.configuration, id) && !isWitness(state, id);
 }

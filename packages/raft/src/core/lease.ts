@@ -11,9 +11,9 @@ export function leaseSettings(state: RaftState): LeaseSettings | null {
 }
 
 /**
- * Records the time. With leases on, a follower that hears from its leader promises not to elect another leader for an
- * election timeout. A restart forgets that promise, so the first call after a start assumes that the server has just
- * made such a promise (R8).
+ * Records the time. The first call also renews the lease promise, which is a follower's promise not to elect another
+ * leader for an election timeout. Promises are not stored on disk, so a restarted server must assume that it made one
+ * just before the restart (R8).
  */
 export function clockSeen(state: RaftState, nowMicros: number | null): void {
   if (nowMicros === null) {
@@ -37,9 +37,11 @@ export function isPromised(state: RaftState): boolean {
 }
 
 /**
- * Returns the timestamp for a heartbeat to this member, or 0 to request no lease promise. The leader requests a promise
- * only once the member has synced the current configuration and the first entry of this term. Both servers then use the
- * same lease duration, and the member still knows that duration after a restart (R8, R19).
+ * Returns the timestamp to put in a heartbeat to this member. A nonzero timestamp asks for a lease promise.
+ *
+ * The result is 0 until the member has synced both the current configuration and the first entry of this term. The
+ * configuration holds the lease duration, so the member then uses the leader's duration, even after a restart (R8,
+ * R19).
  */
 export function promiseAsked({ log, nowMicros }: RaftState, { matchIndex }: Progress): number {
   return matchIndex >= Math.max(log.configurationIndex, log.lastTermFrom) ? (nowMicros ?? 0) : 0;
@@ -58,7 +60,7 @@ export function leaseEndMicros(state: RaftState): number | null {
   const lease = leaseSettings(state);
   if (lease === null || state.role !== "leader" || state.leaseEnded || state.nowMicros === null) return null;
   const { log, options, progress } = state;
-  // Servers honor only lease settings in their own durable log, so the configuration must be committed.
+  // The lease settings must be committed, because a restarted server honors only the settings in its own log.
   if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return null;
   const sent = quorumReached(log.configuration, (voter) => {
     if (voter === options.id) return Infinity;
@@ -78,11 +80,10 @@ export function validLease(state: RaftState): number | null {
 }
 
 /**
- * Whether a read granted under a lease may still be answered at `nowMicros` (R19). Both the lease at the time of the
- * grant and the current lease must be valid, because a configuration change in between can make the earlier lease
- * unsafe in two ways:
- * - A voter that restarts honors only the new lease duration, which may be shorter (R8).
- * - A majority of the new voters may never have promised to honor the earlier lease.
+ * Whether a read granted under a lease may still be answered at `nowMicros` (R19). The grant's lease must not have
+ * expired. The leader must also hold a lease now, because the configuration may have changed since the grant:
+ * - The new lease duration may be shorter, and a voter that restarts honors only the new duration (R8).
+ * - New voters may have joined, and they never promised to honor the grant's lease.
  */
 export function leaseHolds(state: RaftState, grant: ReadGrant, nowMicros: number): boolean {
   if (grant.leaseEndMicros === null) return true;

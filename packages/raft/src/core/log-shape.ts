@@ -209,9 +209,11 @@ export class LogShape {
   }
 
   /**
-   * Returns the largest index at or below `index` whose term is at most `maxTerm`. This is the last point where this
-   * log can match a log that has `maxTerm` at `index`. Leader and follower both use this method to skip a whole term
-   * per rejected append (R13). The result is below the base if that point is compacted.
+   * Returns the largest index at or below `index` whose term is at most `maxTerm`. The result is below the base if that
+   * index is compacted.
+   *
+   * If another log has `maxTerm` at `index`, none of its earlier entries has a higher term, so the two logs cannot
+   * match after the returned index. Leader and follower use this to skip a whole term per rejected append (R13).
    */
   lastAtOrBelow(index: LogIndex, maxTerm: Term): LogIndex {
     const baseIndex = this.#base.index;

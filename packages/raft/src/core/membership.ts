@@ -93,9 +93,9 @@ function cannotChange(state: RaftState): MembershipRefusal | null {
  * Refuses to promote a lagging learner, which would enlarge the quorum without helping to reach it (§4.2.1, R22). A
  * learner that is being probed or needs a snapshot counts as lagging, however short the log is.
  *
- * In a group with witnesses (members that store only the log), the learner must also have the current configuration
- * entry (R24). The witnesses may have compacted the entries before the configuration entry. If the members with data
- * then failed, no server could send those earlier entries to the learner.
+ * Witnesses (members that store only the log) may have compacted entries from before the learner joined. If the members
+ * with data failed, nobody could send the learner those entries. In a group with witnesses, the learner must therefore
+ * have the log up to the current configuration entry (R24).
  */
 function lagging(state: RaftState, change: MembershipChange): MembershipRefusal | null {
   const { log, options, progress } = state;

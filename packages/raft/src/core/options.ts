@@ -21,9 +21,8 @@ export interface RaftOptions {
   /** The maximum size of the leader's uncommitted entries (R14). */
   readonly uncommittedBytesMax: number;
   /**
-   * The election priority, from 0 to 10. Each point below 10 delays this server's campaign by one election timeout. If
-   * the leader's connection has dropped, the delay per point is only `fastFailoverTicks` times the number of
-   * candidates.
+   * The election priority, from 0 to 10. Each point below 10 delays this server's campaign by one election timeout.
+   * After the leader's connection drops, a point costs only `fastFailoverTicks` times the number of candidates.
    */
   readonly priority: number;
   /**
@@ -49,7 +48,7 @@ export const DEFAULT_RAFT_LIMITS = {
 
 /** The metadata of the recovered entries after the base. */
 export interface RestartEntries extends Omit<EntryShapes, "sizes"> {
-  /** `Raft` takes ownership of an `EntrySizes`, so it must not be shared. A plain array works too, but is larger. */
+  /** `Raft` keeps and modifies an `EntrySizes`, so do not share one. An array is copied, but takes more memory. */
   readonly sizes: EntrySizes | ArrayLike<number>;
 }
 

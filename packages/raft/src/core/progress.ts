@@ -22,7 +22,7 @@ export class Progress {
   heardTick: number;
   /** The index of the snapshot being sent, or 0. */
   snapshotIndex: LogIndex = logIndex(0);
-  /** True while the member catches up after a snapshot. The leader retains more log to avoid a second one (R23). */
+  /** True while the member catches up after a snapshot. The leader keeps more log to avoid another snapshot (R23). */
   catchingUp = false;
   /** The send time of the latest heartbeat that this member answered with a lease promise (R19). */
   promisedSentMicros = 0;

@@ -21,7 +21,7 @@ export function campaignSoon(state: RaftState): void {
   const soon = fastFailoverTicks + (PRIORITY_MAX - priority) * round + state.random.below(round);
   const at = state.electionElapsedTicks + soon;
   if (at >= state.electionTimeoutTicks) return;
-  // With this flag set, the server goes back to a normal election timeout when it next hears from a leader.
+  // The flag marks the timeout as shortened, so that the normal timeout is restored once a leader is heard from.
   state.leaderConnectionLost = true;
   state.electionTimeoutTicks = at;
 }

@@ -28,7 +28,7 @@ export function handleReadIndexRequest(state: RaftState, message: ReadIndexReque
   state.leaderReads.waitingRemote.set(from, { from, readRound, bootEpoch });
 }
 
-/** A response answers its own request and all earlier ones, unless this server has restarted since (R18). */
+/** Grants the reads of this request and all earlier ones. A response to a request before a restart is ignored (R18). */
 export function handleReadIndexResponse(state: RaftState, message: ReadIndexResponse): void {
   if (message.bootEpoch !== state.options.bootEpoch) return;
   const { followerReads, outbox } = state;
@@ -45,9 +45,11 @@ export function handleReadIndexResponse(state: RaftState, message: ReadIndexResp
 }
 
 /**
- * The leader confirms its leadership with rounds of heartbeats, and one round serves many reads. Once per Ready, this
- * finishes the current round if a majority has answered, and starts the next round for all waiting reads. A round's
- * heartbeats are always sent after its reads arrived (R18). On a follower, this asks the leader for a read index.
+ * Advances pending reads, once per Ready. A follower asks the leader for a read index.
+ *
+ * A leader confirms its leadership with a round of heartbeats, which serves many reads at once. The leader finishes the
+ * current round if a majority has answered, and then starts a new round for all waiting reads. A read never joins a
+ * round that has already started (R18).
  */
 export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {

@@ -7,12 +7,11 @@ import type { ServerId } from "./types.js";
 const BROADCAST_AFTER_TICKS = 2;
 
 /**
- * Sends the round of heartbeats that confirms leadership for pending reads. Only a majority must answer (R18), so the
- * round goes to as few members as possible. With three members this halves the cost of a round, and rounds are the main
- * cost of reads under light load.
+ * Sends the round of heartbeats that confirms leadership for pending reads. Rounds are the main cost of reads under
+ * light load, and only a majority must answer (R18). The leader therefore asks only the *fast* members, which were the
+ * first to answer the last broadcast round. With three members, this halves the cost of a round.
  *
- * The round goes to the *fast* members, which were the first to answer the last round that was sent to everyone. The
- * round is sent to everyone if it is still pending at a regular heartbeat, or if a fast member is slow or disconnects.
+ * The leader falls back to a broadcast if a fast member is slow or disconnects, or if a regular heartbeat is due.
  */
 export function askForRound(state: RaftState): void {
   const { fastPeers } = state.leaderReads;

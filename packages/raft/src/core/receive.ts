@@ -108,8 +108,8 @@ function follow(state: RaftState, message: Message): void {
 }
 
 /**
- * Tells a stale sender the current term. Without this reply, elections could deadlock, or a server with a high term
- * might never rejoin its group (R3).
+ * Replies to a message from an earlier term, so that the sender learns the current term. Otherwise elections could
+ * deadlock, or a server whose term is ahead of the leader's might never rejoin the group (R3).
  */
 function answerOutdated(state: RaftState, message: Message): void {
   const reply = { from: state.options.id, to: message.from, term: state.currentTerm } as const;

@@ -56,10 +56,10 @@ function sendEmptyAppend(state: RaftState, peer: ServerId, progress: Progress): 
 }
 
 /**
- * Allows one retransmission per half heartbeat interval. Each heartbeat response can trigger a retransmission, and
- * reads can cause thousands of responses per second. Without a limit, the appends would pile up on a follower with a
- * slow disk. With a limit of one per full interval, a regular heartbeat response that came slightly early would trigger
- * nothing.
+ * Limits the rate of retransmissions. Every heartbeat response can trigger a retransmission, and reads can cause
+ * thousands of responses per second, so the appends would pile up on a follower with a slow disk.
+ *
+ * The minimum gap is half a heartbeat interval. That lets every regular heartbeat through, even a slightly early one.
  */
 function mayRetransmit(state: RaftState, progress: Progress): boolean {
   if (state.ticks - progress.retransmitTick < state.options.heartbeatTicks / 2) return false;
@@ -117,8 +117,8 @@ export function handleAppendResponse(state: RaftState, message: AppendResponse):
     return;
   }
   const advanced = progress.acknowledged(message.matchIndex);
-  // Any acknowledgement that is not stale ends probing. To end the snapshot state, the acknowledgement must reach the
-  // snapshot's index, because the leader cannot send the compacted entries before that index (R23).
+  // Any acknowledgement that is not stale ends probing. A member in the snapshot state must acknowledge the snapshot's
+  // index. Until then it still lacks compacted entries, which appends cannot deliver (R23).
   const agrees =
     progress.state === "probe"
       ? message.matchIndex >= progress.matchIndex
@@ -134,7 +134,7 @@ export function resumeAfterHeartbeat(state: RaftState, peer: ServerId, progress:
   if (progress.state === "replicate" && progress.matchIndex < state.log.lastIndex) {
     sendEmptyAppend(state, peer, progress);
   }
-  // A witness's snapshot is a single message whose loss nothing would report, so the leader sends it again.
+  // A snapshot for a witness is a single message, and its loss would go unnoticed. The leader therefore resends it.
   if (progress.state === "snapshot" && isWitness(state, peer)) sendSnapshot(state, peer, progress);
 }
 

@@ -8,8 +8,9 @@ import { logIndex, term } from "./types.js";
 import type { LogBase, LogIndex, ServerId, Term } from "./types.js";
 
 /**
- * Sends a snapshot to a member that needs compacted entries (§5.3), but only if the member was heard from recently. A
- * witness or a leader with a damaged store has no data to send, so the member must wait for the next leader (R24, R26).
+ * Sends a snapshot to a member that needs compacted entries (§5.3), but only if the member was heard from recently. If
+ * this leader is a witness or its store is damaged, it has no data to send. A member that needs data must then wait for
+ * the next leader (R24, R26).
  */
 export function sendSnapshot(state: RaftState, peer: ServerId, progress: Progress): void {
   const { log, options } = state;

@@ -8,10 +8,10 @@ import { logIndex } from "./types.js";
 import type { LogIndex, ServerId } from "./types.js";
 
 /**
- * A witness stores only the log, whereas a data member also has the store. A witness leads only to bring a data member
- * up to date, and transfers leadership to the first voter that catches up (R24). A leader with a damaged store does the
- * same (R26). If an earlier transfer to a voter failed, that voter's store may be damaged too, so the voter is tried
- * last.
+ * Hands leadership over if this leader has no usable data. That is the case for a witness, which stores only the log
+ * (R24), and for a server with a damaged store (R26). Such a server leads only until a voter with data has caught up.
+ *
+ * A voter that failed to take over earlier is tried last, because its store may be damaged too.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
@@ -34,9 +34,9 @@ export function handOverFromWitness(state: RaftState): void {
 }
 
 /**
- * Passes leadership on when the data members need entries that this witness has compacted or never had. Another witness
- * or a member with a damaged store may still have those entries, so these servers take turns leading. A turn lasts at
- * least an election timeout, so that leadership does not spin if no server has the entries.
+ * Passes leadership to another server without data. This is called when the members with data need entries that are no
+ * longer in this leader's log. Another witness, or a member with a damaged store, may still have those entries. Each
+ * such server leads for at least an election timeout, so that elections stay infrequent if no server has the entries.
  */
 function leaveToOtherWitness(state: RaftState): void {
   const { log, options, progress, ticks } = state;
@@ -66,9 +66,10 @@ function heardVoters({ log, options, progress, ticks }: RaftState): (readonly [S
 }
 
 /**
- * Returns the index up to which all data members have the log on disk, so that witnesses can compact it (R24). A member
- * whose removal is uncommitted still counts, because the removal may be rolled back. The leader does not track such a
- * member, so the index stops advancing until the removal is committed.
+ * Returns the index up to which all members with data have the log on disk. Witnesses may compact up to it (R24).
+ *
+ * A member that is being removed still counts, because the removal may be rolled back. The leader has stopped tracking
+ * that member's progress, so the result does not advance until the removal is committed.
  */
 export function leastDataDurable(state: RaftState): LogIndex {
   let least: number = state.commitIndex;

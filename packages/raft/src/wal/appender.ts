@@ -29,7 +29,9 @@ export interface SegmentUse {
   readonly seed: number;
   /** The number of bytes in use, including the header. */
   bytes: number;
-  /** Whether the log has another batch after this segment's first batch. If so, that first batch is not torn (W3). */
+  /**
+   * Whether a later batch follows this segment's first batch. Recovery may discard only the last batch as torn (W3).
+   */
   isFollowed: boolean;
   /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
@@ -200,11 +202,12 @@ export class WalAppender {
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
-          // Mark the previous batch's segment, which is the previous segment if this batch starts a new one.
+          // This batch now follows the previous batch. If this batch starts a segment, that one is in the segment
+          // before.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
-          // The next segment is prepared once this one is half full. That leaves enough time, and a log that stays
-          // small never pays for a second file.
+          // The next segment is prepared once this one is half full. It is then ready in time, and a small log never
+          // needs a second file.
           if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
         }
         this.#finish(syncError);

@@ -1,6 +1,6 @@
 import { clearTimeout, performance, setTimeout } from "../timers.js";
 
-/** A monotonic clock that decides when an idle log writes an empty batch (W3). The simulator substitutes its own. */
+/** A monotonic clock for timing syncs and detecting an idle log (W3). The simulator substitutes its own. */
 export interface LogClock {
   /** Milliseconds since an arbitrary origin. */
   now(): number;
@@ -8,7 +8,7 @@ export interface LogClock {
   after(delayMs: number, run: () => void): () => void;
 }
 
-/** The real clock. Its timers do not keep the process alive, since skipping the empty batch loses no data. */
+/** The real clock. Its timers do not keep the process alive, because no data is lost if they never fire. */
 export const processClock: LogClock = {
   now: () => performance.now(),
   after: (delayMs, run) => {

@@ -43,8 +43,8 @@ export class Compaction {
 
   pin(): Pin {
     const { groups, segments } = this.#options;
-    // Each segment's first batch copies the state of all groups. Recovery may discard the log's last batch as torn, so
-    // that copy is safe only once another batch follows it. Until then, the previous segment is still needed.
+    // A segment's first batch copies the state of all groups, which allows deleting older segments. Recovery may
+    // discard the log's last batch as torn, so the copy counts only after another batch has been written.
     const last = segments.findLast((segment) => segment.isFollowed);
     let pin: Pin = { segment: last?.number ?? 0, group: null };
     for (const group of groups.values()) {
@@ -81,7 +81,7 @@ export class Compaction {
       await fileSystem.unlink(oldest.path);
       await retryOnEmfile(() => fileSystem.syncDirectory(dir));
       segments.shift();
-      // A crash can no longer bring back the old name, so the file is safe to overwrite.
+      // The unlink is durable now. No crash can bring the file back as a segment, so it is safe to overwrite.
       if (spare !== null) spares.push(spare);
       count += 1;
       bytes += oldest.bytes;

@@ -64,8 +64,10 @@ export class GroupTail {
   }
 
   /**
-   * Validates the group's next batch and encodes its hard state and base. A base is the last compacted entry. If the
-   * log has an entry with a new base's index and term, the entries above it are kept. Otherwise all are dropped (R23).
+   * Validates the group's next batch, applies it to this object, and returns it as an `Append` ready to be written.
+   *
+   * The batch may set a new base, which is the last compacted entry. If that entry's index and term match the log, the
+   * entries after it are kept. Otherwise the whole log is dropped (R23).
    * @throws {InvariantViolation} if the entries leave a gap or the base moves back. Nothing is changed then.
    */
   accept(batch: LogBatch, seq: number): Append {

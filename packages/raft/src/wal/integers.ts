@@ -10,7 +10,7 @@ export function writeInteger(target: Buffer, offset: number, value: number): voi
 export function readInteger(source: Buffer, offset: number): number {
   const high = source.readUInt32LE(offset + 4);
   const low = source.readUInt32LE(offset);
-  // V8 treats even 0 * 2 ** 32 as a double, which would slow down all later arithmetic on the result.
+  // Small values skip the multiplication. V8 would compute it as a double, which slows down later arithmetic.
   return high === 0 ? low : high * TWO_POW_32 + low;
 }
 

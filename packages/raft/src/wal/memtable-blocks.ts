@@ -17,8 +17,8 @@ export interface Block {
 /**
  * A pool of equally sized blocks that hold copies of the memtable's entries. An oversized entry gets its own block.
  *
- * Copying avoids garbage collection. If the memtable kept the entries' original buffers, V8 would promote them to its
- * old space, and every 64 MiB of them would trigger a full collection. Under load that is one every few seconds.
+ * The entries are copied so that their original buffers die young. V8 would move long-lived buffers to its old space,
+ * and run a full garbage collection for every 64 MiB of them. Under load, that would happen every few seconds.
  *
  * Released blocks are overwritten, so references to them must not escape the memtable.
  */

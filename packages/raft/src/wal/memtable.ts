@@ -20,9 +20,9 @@ interface Run {
  * Caches one group's recent entries for replication and apply. The size is bounded. The oldest entries are evicted
  * first, but never before they can be read from disk.
  *
- * Entries are copied into pooled blocks, so their original buffers can be freed as soon as they are written. A read
- * copies them out again, at about 30 ns per entry. Entries are tracked in runs, because an object per entry would mean
- * some 25,000 objects that live just long enough to be promoted to V8's old space.
+ * The design keeps garbage collection cheap. Entries are copied into pooled blocks, so their original buffers can be
+ * freed early. A read copies them out again, at about 30 ns per entry. The memtable also keeps one object per run of
+ * consecutive entries instead of one per entry.
  */
 export class GroupMemtable {
   readonly #bytesMax: number;

@@ -38,7 +38,7 @@ const FLAGS: Readonly<Record<FileAccess, number>> = {
   synced: constants.O_RDWR | SYNC_WRITES,
 };
 
-/** Linux's IOV_MAX. libuv would split a longer list into several calls, and hide an error in any but the first. */
+/** The most buffers per write (Linux's IOV_MAX). libuv would split a longer list, and could then hide an error. */
 const PIECES_MAX = 1_024;
 
 /** An O_DSYNC write was short. */
@@ -72,8 +72,8 @@ class NodeFile implements LogFile {
     }
     const bytes = bytesOf(pieces);
     writev(this.#fd, pieces, position, (error, written) => {
-      // On a preallocated file, Linux writes everything or fails. A short write therefore means that libuv hid an error
-      // after a partial write. The hidden error may have been a failed sync, which must not be retried (W1).
+      // A short write is treated as a failure. On a preallocated file, Linux writes everything or fails, so a short
+      // write means that libuv has hidden an error. That error may be a failed sync, which must not be retried (W1).
       const failed = error ?? (written < bytes ? new PartlySyncedError(written, bytes) : null);
       done(failed, written);
     });
@@ -119,10 +119,10 @@ class NodeFile implements LogFile {
   hold(): void {
     try {
       // The result can be ignored. `tryLock` fails only if the writer is already reusing the file for a new segment.
-      // The file has then lost its old name, which the reader notices when it lists the directory again.
+      // The reader detects that case anyway, because it lists the directory again and finds the old name missing.
       tryLock(this.#fd, { shared: true });
     } catch {
-      // The file system does not support locks. A writer needs one to start (W6), so nothing can reuse this file.
+      // The file system has no locks. A writer cannot start without a lock (W6), so no writer can reuse this file.
     }
   }
 

@@ -14,11 +14,10 @@ export interface OpenedLog {
 
 /**
  * Opens the log in a locked directory. Recovers the contents, makes them durable, and claims the next writer epoch by
- * starting a new segment with every group's state.
+ * starting a new segment with every group's state (W6, W10, W11).
  *
- * Starting the segment writes a new batch, which also protects the recovered data. Recovery treats damage as a torn
- * write only in the log's last batch, so any later damage to the recovered batches is reported as corruption (W3, W6,
- * W10, W11).
+ * The new segment's first batch also protects the recovered batches. Recovery silently discards a damaged batch only if
+ * it is the last one, so later damage to a recovered batch is reported as corruption (W3).
  */
 export async function openLog(options: Required<LogWriterOptions>): Promise<OpenedLog> {
   const { fileSystem, dir, onEvent, onProgress } = options;

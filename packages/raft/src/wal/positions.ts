@@ -20,11 +20,11 @@ export interface Mark extends RecordLocation {
 
 /**
  * A sparse index from one group's entries to their location on disk. There is a mark every 64 KiB, and reads scan
- * forward from the nearest mark. Above 16,384 marks the index is thinned to twice the spacing, which bounds the memory.
+ * forward from the nearest mark. Above 16,384 marks, the spacing is doubled to bound the memory.
  *
  * The files are append-only, so an overwritten entry stays on disk and its replacement comes later. Each overwrite adds
- * a boundary mark, which makes scans jump to the replacement. The first copy of an entry that a scan finds is thus the
- * current one. Thinning never drops boundary marks. They stay few, because each leader change adds at most one.
+ * a *boundary* mark at the replacement. A scan jumps to that mark, and so never returns the overwritten entry. Boundary
+ * marks are exempt from thinning. They stay few, because each leader change adds at most one.
  */
 export class Positions {
   #marks: Mark[] = [];
@@ -94,9 +94,9 @@ export class Positions {
   }
 
   /**
-   * Doubles the spacing and drops the marks that are now too close together. Dropping every other mark instead would
-   * thin the oldest marks again and again, until they were hundreds of MiB apart. The leader would then scan that much
-   * for each append to a lagging follower.
+   * Doubles the spacing and drops the marks that are now too close together. Marks are dropped by distance so that the
+   * spacing stays even. Repeatedly dropping every other mark would leave the oldest marks hundreds of MiB apart, which
+   * would make reading old entries for a lagging follower very slow.
    */
   #thin(): void {
     this.#strideBytes *= 2;

@@ -103,7 +103,9 @@ export class RecoveryRun {
   #lastSeq = 0;
   #newestEpoch = 0;
   readonly #dir: string;
-  /** Called for each valid batch. If it is null, nothing retains a batch's bytes, so the read buffer can be reused. */
+  /**
+   * Called for each valid batch. The callback may keep the bytes, so the read buffer is reused only if this is null.
+   */
   readonly #onBatch: ((batch: ReadBatch) => void | Promise<void>) | null;
 
   constructor(dir: string, onBatch: ((batch: ReadBatch) => void | Promise<void>) | null = null) {
@@ -139,8 +141,8 @@ export class RecoveryRun {
     const { offset, header, records } = step;
     const torn = this.#garbage[0];
     if (torn !== undefined) {
-      // Recovery truncates a torn tail before any new batch is written (W3). Garbage that is followed by a valid batch
-      // is therefore corruption.
+      // This valid batch comes after garbage. The garbage cannot be a torn write, because recovery removes a torn tail
+      // before any new batch is written (W3). It must be corruption.
       throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
     }
     const expected = this.#lastBatchNumber + 1;

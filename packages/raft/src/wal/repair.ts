@@ -23,9 +23,9 @@ export async function repair(
   }
   if (recovery.lastBatch !== null) await rewrite(fileSystem, recovery.lastBatch);
   for (const segment of recovery.segments) {
-    // `cut` truncates and syncs a segment. An empty segment is cut even if it already has the right size, because an
-    // earlier recovery may have been killed after truncating it but before syncing it. The segment with the last batch
-    // has the same risk, but `rewrite` has just synced it.
+    // An earlier recovery may have been killed after truncating a segment but before syncing it. Such a segment is
+    // either empty or holds the last batch. `rewrite` has just synced the last batch's segment. An empty segment is
+    // synced by `cut`, so it is cut even if it already has the right size.
     const isEmpty = segment.end === SEGMENT_HEADER_BYTES;
     if (segment.fileBytes > segment.end || isEmpty) await cut(fileSystem, segment);
   }

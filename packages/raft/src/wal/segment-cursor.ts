@@ -109,9 +109,9 @@ export class SegmentCursor {
    */
   async survey(from: number): Promise<{ readonly written: boolean; readonly batchAt: number | null }> {
     const { isRecycled } = this.#segment;
-    // `written` reports whether a write began at or after `from`. In a fresh file, any nonzero byte shows that. A
-    // recycled file is full of old data (W13), so only the zeros that the writer puts after each batch are checked. If
-    // those zeros are missing at `from`, a write began there.
+    // A fresh file is all zeros, so any nonzero byte shows that something was written. A recycled file is full of old
+    // data (W13), so that test does not work. There the writer puts zeros after each batch, and something was written
+    // if the zeros at `from` are missing.
     let written = isRecycled && (await this.#batchAt(from)).kind !== "end";
     const magic = Buffer.alloc(4);
     magic.writeUInt32LE(BATCH_MAGIC);

@@ -166,9 +166,9 @@ export async function recycleSegment(
       return null;
     }
     await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
-    // Zero the last bytes of the file. If a crash loses the end mark after a batch, recovery reads the old data that
-    // follows the batch. Near the end of the file, that data would be shorter than a batch header. Recovery would then
-    // take it for a truncated batch and report corruption, whereas zeros are a valid end of the log.
+    // The file must end with a batch header's worth of zeros. A crash can lose the end mark after a batch, and recovery
+    // then reads the old bytes behind that batch. If those bytes are nonzero and too few for a batch header, recovery
+    // concludes that the file was truncated and reports corruption.
     await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
     await prepared.sync();
   } finally {
@@ -225,8 +225,8 @@ export async function growSegment(segment: OpenSegment, bytes: number): Promise<
 }
 
 /**
- * Preallocates by writing zeros, because Node.js has no fallocate and truncating allocates nothing. Each piece is
- * synced separately, so that concurrent batches do not queue at the disk behind a whole segment.
+ * Preallocates by writing zeros, because Node.js has no fallocate and `truncate` only makes a sparse file. Each MiB is
+ * synced separately, so that a log write never has to wait while a whole segment is flushed.
  */
 async function writeZeros(file: LogFile, from: number, to: number): Promise<void> {
   for (let at = from; at < to; at += ZEROS.length) {

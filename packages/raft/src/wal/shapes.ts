@@ -44,8 +44,8 @@ export class ShapeBuilder {
   /** `lastIndex` is the log's last index once the base is set. */
   setBase(base: LogBase, lastIndex: LogIndex): void {
     if (lastIndex <= base.index) this.#restart(base.index + 1);
-    // `lastIndex` is beyond the entries that recovery has seen, so the entries up to it were in segments that have
-    // since been deleted. Skip them: a later base record will mark them as compacted (W5).
+    // Recovery has not seen the entries up to `lastIndex`, so compaction must have deleted their segments. They can be
+    // skipped, because a later base record will mark them as compacted (W5).
     else if (lastIndex >= this.#to) this.#restart(lastIndex + 1);
     else {
       this.#truncate(logIndex(lastIndex + 1));

@@ -27,8 +27,8 @@ export class StableView {
     const view = new StableView(fileSystem, dir);
     try {
       while (!(await view.#openAll())) await view.close();
-      // Examine the newest segment first. If it has a batch, the writer has finished the previous segment, so the view
-      // cannot miss a batch between the two.
+      // The newer segment's end is fixed first. In the opposite order, the writer could add a batch to each segment
+      // between the two steps, and the view would include the second batch but miss the first.
       const tail = [...view.#files.keys()].toReversed().slice(0, TAIL_SEGMENTS);
       for (const path of tail) await view.#bound(path);
       return view;
@@ -84,9 +84,9 @@ export class StableView {
   }
 
   /**
-   * Decides where the view of a segment ends. Invalid bytes after the last complete batch may be a write in progress,
-   * so the segment is reread for a while. If more batches appear, or nothing follows, the view ends after the last
-   * complete batch. Otherwise the invalid bytes stay visible, since they are a torn tail or corruption.
+   * Decides where the view of a segment ends, which is normally after the last complete batch. Invalid bytes after that
+   * batch may be a write in progress, so the segment is reread for a while. If the bytes never become a batch, they are
+   * a torn tail or corruption. They then stay in the view so that the caller can report them.
    */
   async #bound(path: string): Promise<void> {
     const opened = this.#files.get(path);

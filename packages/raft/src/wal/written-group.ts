@@ -59,9 +59,9 @@ export class WrittenGroup {
   }
 
   /**
-   * Sets the base (the last compacted entry) and the log's last index. Returns false if `lastIndex` refers to entries
-   * that were never added. The group's first record is exempt from that check, since the entries that it refers to may
-   * have been in deleted segments (W10).
+   * Sets the base (the last compacted entry) and the log's last index. Returns false if the log should have entries up
+   * to `lastIndex` but they were never added. This is not checked for the group's first record, because the entries
+   * before that record may have been in deleted segments (W10).
    */
   setBase(base: LogBase, lastIndex: LogIndex): boolean {
     if (this.#hasLastIndex && lastIndex > this.#lastIndex && lastIndex > base.index) return false;
