@@ -66,8 +66,9 @@ export class AppliedSurvey {
   }
 
   /**
-   * Requests `firstReadIndex` as soon as there is a leader. If it were requested only when a slow entry is being
-   * applied, the index would include that entry, and no survey could succeed until the entry had been applied.
+   * Requests `firstReadIndex` as soon as there is a leader. A survey can succeed only after the store has applied that
+   * index, so the index should be low. If it were requested later, during a slow entry, it would include the very entry
+   * that the survey is meant to skip.
    */
   tick(): void {
     if (this.#firstReadIndex !== null || this.#isReading) return;
@@ -109,17 +110,16 @@ export class AppliedSurvey {
     }
   }
 
-  /**
-   * Returns null unless the responses prove that no member was ahead. The result is valid only in this event-loop turn.
-   */
+  /** Returns null unless the responses prove that no member was ahead. Use the result in this event-loop turn only. */
   outcome(): SurveyOutcome | null {
     const now = this.#options.standing();
     const applied = this.#options.applied();
     const { currentTerm: term, leader } = now;
     if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
-    // A survey is valid only if no unknown new member can be ahead of this store. If the last applied entry is from the
-    // current term, a new member can have later entries only from the current leader. The leader's response is at least
-    // the index of its latest configuration, so the loop below fails if the leader has added such a member.
+    // The survey must not miss a new member that this server does not know yet. An earlier leader cannot have sent
+    // such a member entries beyond this store's, because the store has already applied an entry of the current term. If
+    // the current leader has added a member, the leader responds with at least the index of that change, so the loop
+    // below returns null.
     if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
       return null;
     let round = Infinity;

@@ -7,7 +7,7 @@ import type { CpuThrottle } from "../pace/cpu-throttle.js";
 
 /** A member is throttled only if it lags by more entries than this. A closer member may be needed for a quorum. */
 const FAR_ENTRIES = 20_000;
-/** The lag should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, which removes it in 200 seconds. */
+/** The lag should shrink by `PROGRESS_PART` of its peak every `PROGRESS_MS`, and so reach 0 within 200 seconds. */
 const PROGRESS_MS = 4_000;
 const PROGRESS_PART = 0.02;
 /** The throttle is tightened when the lag shrinks this many times faster than required. */
@@ -135,8 +135,8 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // The append is malformed, so drop the held appends. The leader will resend it. If the resent append is not held,
-      // the same error reaches the transport, which closes the connection (C6).
+      // An append is malformed. Drop all held appends, which the leader will resend. This timer callback cannot close
+      // the connection, but the transport does so if the malformed append arrives again and is processed directly (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
     }

@@ -90,7 +90,6 @@ export interface GroupParts {
   readonly snapshotTasks: SnapshotTasks;
 }
 
-/** Builds and connects the parts of a group, for a data member or a witness, without starting them. */
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;
   const { appliedIndex, pace, raft, replica } = recovered;
@@ -140,7 +139,8 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     loop.onInstalled(index);
   };
   const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
-  // A damaged store applies nothing. Report no backlog then, so that `CatchUp` keeps accepting entries (R26).
+  // A damaged store applies nothing, and `CatchUp` stops accepting entries when too many are unapplied. Report 0 during
+  // healing, so that the log keeps growing (R26).
   const unapplied = (): number =>
     healing?.isUnderWay === true ? 0 : raft.status().commitIndex - applier.appliedIndex;
   const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);

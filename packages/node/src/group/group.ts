@@ -97,7 +97,7 @@ export class Group {
     return this.#parts.reads.size;
   }
 
-  /** Whether this node's disk is stuck while the other members keep committing, so they could elect another leader. */
+  /** Whether this node's disk is stuck while the other members keep committing entries without it. */
   get isStalled(): boolean {
     return this.#parts.logWrites.isStalled && this.status.commitIndex > this.status.durableIndex;
   }
@@ -179,8 +179,8 @@ export class Group {
    */
   receive(frame: PeerFrame): void {
     if (this.#stopped) return;
-    // With leader leases, a follower refuses to vote for a fixed time after each message from the leader. The clock is
-    // read here so that this period never starts before the message arrived (R19).
+    // With leader leases, a follower refuses to vote for a fixed time after each message from the leader. An old clock
+    // reading would make that period end too early, so read the clock now that the messages have arrived (R19).
     const nowMicros = monotonicMicros();
     for (const received of frame.messages)
       if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
@@ -213,8 +213,8 @@ export class Group {
       catchUp.connectionLost(event.peer);
       this.healing?.connectionLost(event.peer);
     }
-    // These events usually leave the core idle, and then no turn is scheduled. Scheduling one after every such event
-    // would cost a follower three turns per batch of entries.
+    // These events usually leave the core with nothing to do, so schedule a turn only if the core has work. Otherwise a
+    // follower would spend three turns on each batch of entries.
     const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
     this.#step(() => raft.step(event, monotonicMicros()), isDone);
   }

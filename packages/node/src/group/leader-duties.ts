@@ -155,7 +155,7 @@ export class LeaderDuties {
     const machine = this.#options.machine();
     const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
     if (command === null) return null;
-    // Clients can compact too, so with authentication on, the entry must show that the leader proposed it.
+    // With authentication on, a compaction needs an authorized user, so the leader proposes it as `MEMBER_USER`.
     const isAsMember = command.kind === "compact" && machine?.users.enabled === true;
     const envelope = isAsMember ? { ...NO_SESSION, user: MEMBER_USER } : NO_SESSION;
     const proposal: LogProposal = new OwnProposal(command, envelope, () => {

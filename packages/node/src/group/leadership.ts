@@ -28,7 +28,6 @@ export class Leadership {
     return this.#softState?.currentTerm ?? null;
   }
 
-  /** The number of elections that this server has stood in and won since it started. */
   get elections(): { readonly stood: number; readonly won: number } {
     return this.#elections;
   }

@@ -79,7 +79,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
     ...storeBufferSizes(),
-    // If the store failed because it met a newer format, it is not broken, so report the format error itself.
+    // Data in a newer format does not mean that the store is broken, so report the `NewerFormatError` unwrapped.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),
     onNotRemoved: ({ message }: Error) =>

@@ -48,7 +48,7 @@ const NO_READS: TurnOfReads = { readId: null, byMajorityId: null };
 
 export interface PendingReadsOptions {
   readonly leaseHolds: (grant: ReadGrant) => boolean;
-  /** Without this, every read waits until its index has been applied. */
+  /** Lets a read skip entries that cannot affect it (R28). Without it, every read waits for its read index. */
   readonly unapplied?: UnappliedEntries;
   /** Asks the other members how far they have applied (R29). It is used only while the store is making no progress. */
   readonly survey?: AppliedSurvey;

@@ -8,7 +8,6 @@ import { inflightBytesMax } from "./inflight-bytes.js";
 /** An idle node ticks at least this often while it has a leader, so leases and keys expire at most this late. */
 const NAP_MS_MAX = 50;
 
-/** Derives the Raft core's options from the node's settings. */
 export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch: number): RaftOptions {
   const heartbeatTicks = Math.max(1, Math.round(options.heartbeatMs / options.tickMs));
   return {
@@ -22,17 +21,18 @@ export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch:
       3 * heartbeatTicks,
       Math.round(options.electionTimeoutMs / options.tickMs),
     ),
-    // This is twice the limit on writes in flight, because a write that has timed out no longer counts as in flight but
-    // is still uncommitted (C2).
+    // The core allows twice as many uncommitted bytes as may be in flight. It needs the headroom because a write that
+    // has timed out stops counting as in flight, but stays uncommitted in the log (C2).
     uncommittedBytesMax: 2 * inflightBytesMax(options),
   };
 }
 
 /**
- * Returns how many ticks of its first election timeout a server skips, so that a new cluster elects a leader quickly. A
- * server in term 0 has no leader to wait for, so it waits only for the random part of the timeout. If a leader does
- * exist, the pre-vote fails harmlessly (R4). At most the default timeout is skipped, so a server with a longer timeout
- * still campaigns later than the others.
+ * Returns how many ticks of its first election timeout a server skips, so that a new cluster elects a leader quickly.
+ *
+ * A server in term 0 has never seen a leader, so it skips the fixed part of the timeout and waits only for the random
+ * part. If a leader does exist, the early pre-vote fails harmlessly (R4). The skip is capped at the default timeout, so
+ * that a server configured with a longer timeout still campaigns later than the others.
  */
 export function skippedTicks({ tickMs }: NodeOptions, raft: RaftOptions, { hardState }: RaftRestart): number {
   if (hardState.currentTerm > 0) return 0;

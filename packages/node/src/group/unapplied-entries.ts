@@ -44,10 +44,10 @@ export interface UnappliedEntriesOptions {
 /**
  * Determines which reads need not wait for committed entries that the store has not applied yet (R28).
  *
- * Another node may already have applied those entries and answered clients. A read may therefore bypass the entries
- * only if they cannot change its result. That is true for a get of a key that they do not touch, and for a read at an
- * existing revision. It is not true for a range or transaction at the latest revision: the reply includes the revision
- * number, and the client may then read any other key at that revision. Such reads rely on `AppliedSurvey` instead.
+ * Another node may already have applied those entries and answered clients, so a read may bypass the entries only if
+ * they cannot change its result. Two kinds of read qualify: a get of a key that the entries do not touch, and a read at
+ * an existing revision. A range or transaction at the latest revision never qualifies, because its reply tells the
+ * client which revision is the latest, and any write changes that. Such reads rely on `AppliedSurvey` instead.
  */
 export class UnappliedEntries {
   readonly #options: UnappliedEntriesOptions;

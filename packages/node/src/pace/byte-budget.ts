@@ -19,8 +19,8 @@ export interface ByteBudgetOptions<T> {
 const WAITING_OVERHEAD_BYTES = 256;
 
 /**
- * To bound the CPU cost, each full scan for expired waiters is followed by a time without full scans. That time is the
- * number of waiters divided by this number, in milliseconds.
+ * Limits the CPU cost of scanning the queue for expired waiters. The time between scans is the number of waiters
+ * divided by this rate. For example, a queue of 10,240 waiters is scanned at most every 10 ms.
  */
 const SCANNED_PER_MS = 1024;
 

@@ -62,15 +62,18 @@ export class Ticker {
   }
 
   /**
-   * Call this before passing a peer's message to the Raft core. It runs the ticks that became due during the sleep. If
-   * they ran after the message, they would count as time in which the peer was silent. Running them now also saves a
-   * follower a separate wake-up.
+   * Runs the ticks that became due while the node slept. Call this before passing a peer's message to the Raft core. If
+   * the ticks ran after the message, the core would count them as time in which the peer was silent. Running them now
+   * also saves a follower a separate wake-up.
    */
   heard(): void {
     if (this.#planned > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks)) this.#run();
   }
 
-  /** Ends the sleep when an event starts a timeout. Drops the ticks already due, which would shorten that timeout. */
+  /**
+   * Ends the sleep because an event has started a timeout. The ticks that are already due are dropped: they belong to
+   * the time before the event, and must not count towards the new timeout.
+   */
   wake(): void {
     if (this.#planned === 1) return;
     this.#clock.take(performance.now());

@@ -32,8 +32,8 @@ export class AddressBook {
     if (address !== null) this.#reached.set(peer.serverId, { address, said: peer.advertisePeer });
     if (mayHaveMoved(peer) || own.membersIndex > 0) this.#advertised.set(peer.serverId, peer.advertisePeer);
     else this.#advertised.delete(peer.serverId);
-    // Keep the addresses that the peer reports only if this node may have moved. If this node has not moved, any member
-    // that has moved can still dial it, and so reveal its new address.
+    // A member that has moved reveals its new address by dialling this node. That fails only if this node has moved
+    // too, so only then are the addresses that the peer reports for other members needed.
     if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
   }
 
@@ -72,9 +72,11 @@ export class AddressBook {
 }
 
 /**
- * Whether a node may have changed its address: it advertises a different address than its own member list has for it,
- * or the membership has changed since the cluster formed. Otherwise its advertised address is ignored, because other
- * nodes may have been deliberately configured to reach it by a different route, such as a tunnel.
+ * Whether a node may have changed its address. That is assumed if its advertised address differs from its entry in its
+ * own member list, or if the membership has changed since the cluster formed.
+ *
+ * The advertised address of a node that has not moved is ignored, because the operator may have deliberately configured
+ * a different route to the node, such as a tunnel.
  */
 function mayHaveMoved({ advertisePeer, members, membersIndex, serverId }: PeerIdentity): boolean {
   return (

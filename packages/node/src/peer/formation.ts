@@ -208,7 +208,10 @@ export class Formation {
     if (!this.#record.removed) this.#save({ ...this.#record, removed: true });
   }
 
-  /** Durably marks the directory as an outdated copy, since the peer that proved it may be down next time (R27). */
+  /**
+   * Durably marks the data directory as an outdated copy (R27). The mark is needed because the peer that supplied the
+   * evidence may be down when this node next starts.
+   */
   foundOlder(evidence: string): void {
     if (this.#record.olderCopy === undefined) this.#save({ ...this.#record, olderCopy: evidence });
   }

@@ -105,7 +105,8 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
-      // Reset the backoff only on a pong, or a peer that accepts and then closes would be dialled every 20 ms.
+      // Reset the backoff on a pong rather than on connecting. A peer that accepts every connection and closes it at
+      // once would otherwise be dialled every 20 ms.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
     });
     socket.on("unexpected-response", (_request, response) => this.#refused(socket, refusalOf(response)));

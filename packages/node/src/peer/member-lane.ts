@@ -8,7 +8,6 @@ export interface MemberLaneOptions extends Omit<LaneOptions, "meet" | "onUp"> {
   readonly onUp: (peer: PeerAcceptance, address: string) => void;
 }
 
-/** The options that all lanes to one member share. */
 export type Dialling = Omit<MemberLaneOptions, "lane" | "address" | "onUp" | "onDown">;
 
 /**

@@ -201,7 +201,10 @@ export class PeerTransport {
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
-  /** Returns the newest log format that a server supports, or null if it is down and so might be downgraded. */
+  /**
+   * Returns the newest log format that a server supports, or null if the server is down. A server that is down may
+   * come back as an older version.
+   */
   logFormatOf(server: ServerId): number | null {
     const { formation } = this.#options;
     const isHere = server === formation.record.serverId || this.reaches(server);

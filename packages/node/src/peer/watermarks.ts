@@ -53,8 +53,9 @@ export class Watermarks {
     const status = this.#options.status();
     if (status === null) return this.#own;
     const { base, commitIndex, durableIndex, durableTerm } = status;
-    // Until a snapshot's base is synced, `durableIndex` refers to the entries that the snapshot replaced. The replaced
-    // entries may be uncommitted, so use 0, which leaves the watermark's index as it is.
+    // Just after a snapshot is received, `durableIndex` still describes the old log, whose entries may never have been
+    // committed. Until `durableIndex` has passed the snapshot's base, use 0, which leaves the watermark's index
+    // unchanged.
     const index = durableIndex > base.index ? Math.min(durableIndex, commitIndex) : 0;
     this.#own = raised(this.#own, durableTerm, index);
     return this.#own;
@@ -98,7 +99,8 @@ export class Watermarks {
   }
 
   /**
-   * Saves the others' watermarks, and never rejects. A leader first raises them from its followers' acknowledgements.
+   * Saves the other members' watermarks to disk. A leader first updates them from its followers' acknowledgements. The
+   * returned promise never rejects.
    */
   save(): Promise<void> {
     const { dataDir, onNotSaved, serverId: own, status } = this.#options;

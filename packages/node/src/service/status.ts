@@ -135,7 +135,6 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   };
 }
 
-/** Returns the error's code. An error without one is a bug, and is reported as INTERNAL. */
 export function codeOf(failure: Error): string {
   const { code } = failure as { readonly code?: unknown };
   return typeof code === "string" ? code : "INTERNAL";

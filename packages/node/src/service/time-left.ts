@@ -1,6 +1,6 @@
 import { performance } from "@raftkv/protocol/timers";
 
-/** A wait shorter than this fraction of the deadline is not subtracted, which avoids copying the request. */
+/** To avoid copying the request, its deadline is not adjusted for a wait shorter than this fraction of the deadline. */
 const PART_MIN = 0.1;
 
 /** Returns the request with the time that it spent in a queue subtracted from its relative deadline. */

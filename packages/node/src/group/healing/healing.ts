@@ -185,7 +185,8 @@ export class Healing {
 
   #ask(nowMs: number): void {
     const { snapshots } = this.#options;
-    // While received chunks are waiting for this node's own disk, the sender is not at fault, so keep that sender.
+    // Do not switch to another sender while received chunks wait for the local disk. The delay is not the sender's
+    // fault.
     if (snapshots.isTakingIn) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);

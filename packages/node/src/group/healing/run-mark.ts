@@ -9,8 +9,8 @@ import { OpeningLines } from "../../log-lines/opening-lines.js";
 /** The time limit for verifying LevelDB's tables at startup after a crash. */
 const VERIFY_MS = 1_000;
 /**
- * If `VERIFY_MS` cut the verification short and the node crashes again within this time, the next start verifies all
- * tables, however long that takes.
+ * A start after a crash may run out of time to verify the tables. If the node then crashes again within this period,
+ * the next start verifies all tables without a time limit.
  */
 const SOON_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";

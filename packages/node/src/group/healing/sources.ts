@@ -40,7 +40,6 @@ export class Sources {
     return this.#current;
   }
 
-  /** Extends the timeout, because data has arrived from `from`. */
   heard(from: ServerId, nowMs: number): void {
     if (from === this.#current) this.#givenUpAtMs = nowMs + this.#options.idleMs;
   }

@@ -1,19 +1,22 @@
 import type { ServerId } from "raft-ts";
 import type { MembersView } from "./view.js";
 
-/** A learner counts as keeping up once `LastCheck.kept` reaches this number. */
+/**
+ * The first rule: a learner keeps up if, at this many checks in a row, it has every entry that the leader had at the
+ * previous check.
+ */
 const CHECKS = 5;
 /**
- * A learner also counts as keeping up once `LastCheck.near` reaches this number. This second rule is for a learner on a
- * slow link, which always lags slightly and so never satisfies the first.
+ * The second rule: a learner keeps up if it is at most `lagMax` entries behind at this many checks in a row. A learner
+ * on a slow link needs this rule, because it always lags slightly and never satisfies the first.
  */
 const CHECKS_NEAR = 50;
 
 interface LastCheck {
   readonly lastIndex: number;
-  /** The number of checks in a row at which the learner had all entries that the leader had at the check before. */
+  /** The number of checks in a row that satisfied the first rule. */
   readonly kept: number;
-  /** The number of consecutive checks in which the learner was at most `lagMax` entries behind. */
+  /** The number of checks in a row that satisfied the second rule. */
   readonly near: number;
 }
 

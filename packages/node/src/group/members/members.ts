@@ -195,8 +195,9 @@ export class Members {
     while (this.#active === null) {
       const [request] = this.#queue;
       if (request === undefined) return;
-      // Start no change until the current configuration is committed. If a client retried the uncommitted change, the
-      // retry would be reported as done, although the entry could still be truncated (C8).
+      // Start no change until the current configuration is committed. The next request may be a retry of the
+      // uncommitted change. It would look already done and succeed at once, although the entry could still be truncated
+      // (C8).
       if (request.operation.kind !== "transfer" && this.#options.raft.isLeader && !this.#isCommitted) return;
       this.#queue.shift();
       this.#begin(request);
@@ -365,7 +366,8 @@ export class Members {
     const request = this.#active;
     if (request === null || !isLate(request)) return;
     this.#active = null;
-    // The outcome of a change is unknown even if `entry` is null, because `entry` is set one turn after the append.
+    // A change that timed out may still take effect. Even a null `entry` does not rule that out, because `entry` is set
+    // one turn after the core has appended the change.
     request.requester?.refused(
       request.doing === "transfer" ? unavailable("no member took over in time") : OUTCOME_UNKNOWN,
     );

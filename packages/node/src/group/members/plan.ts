@@ -103,8 +103,8 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
 
 function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
   if (entry.peer === peer) return DONE;
-  // An address that is listed for another member is normally refused. It is allowed if this member really runs there,
-  // because two members that swapped addresses can only be updated one at a time.
+  // Normally a member may not take an address that is listed for another member. The exception is a member that already
+  // runs at that address. Otherwise, two members that swapped addresses would block each other's update.
   const runsThere = entry.id !== null && view.runsAt(entry.id) === peer;
   const taken = runsThere ? null : takenBy(peer, view);
   if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);

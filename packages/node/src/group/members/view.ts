@@ -82,7 +82,6 @@ function directoryOf({ directory }: Configuration, places: KnownMembers): Member
   };
 }
 
-/** Returns the member list in the form that clients receive. */
 export function membersOf(view: MembersView, leader: string | null): readonly MemberInfo[] {
   return view.directory.members.map(({ client, id, name, peer, willVote, witness }) => ({
     name,

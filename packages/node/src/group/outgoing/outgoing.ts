@@ -77,8 +77,9 @@ export class Outgoing {
   }
 
   /**
-   * Whether this is an empty append that would overtake appends waiting for a disk read. Such an append is never sent,
-   * so it must be dropped before `CommitNotices` sees it and discards a held commit notice in its favour.
+   * Whether `message` is an empty append to a peer whose earlier appends are still waiting for a disk read. Such an
+   * append is dropped. It must be dropped before `CommitNotices` sees it, because `CommitNotices` would assume that the
+   * append delivers the commit index, and would discard the peer's commit notice.
    */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
@@ -121,8 +122,8 @@ export class Outgoing {
 
   #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
     if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
-    // A control message may depend on the entries that are held for this peer, so send those first. Heartbeats do not
-    // depend on them, so a batch of only heartbeats has `mayWait` set and releases nothing.
+    // A control message may depend on the entries that are held for this peer, so send the entries first. Heartbeats
+    // are the exception: a batch that contains only heartbeats has `mayWait` set, and the entries stay held.
     if (lane === "control" && !mayWait) this.#release(peer);
     this.#emit(peer, lane, wire);
   }

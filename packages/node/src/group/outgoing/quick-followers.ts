@@ -2,9 +2,9 @@ import type { AppendRequest, Configuration, LogIndex, Message, ServerId, Term } 
 import { performance } from "@raftkv/protocol/timers";
 
 const NOBODY: ReadonlySet<ServerId> = new Set();
-/** No follower is spare if appends are further apart than this, since a delayed append would still be sent alone. */
+/** If appends are further apart than this, none is delayed, because no second append would come in time to merge. */
 const APPEND_GAP_MS_MAX = 10;
-/** A follower that served a linearizable read within this time is never spare, since it may read again. */
+/** Appends are not delayed for a follower that served a linearizable read within this time, as it may read again. */
 const READERS_MS = 1_000;
 
 export interface QuickFollowersOptions {

@@ -35,8 +35,8 @@ export interface ApplierOptions {
 export interface Applies {
   readonly appliedIndex: LogIndex;
   /**
-   * The commit index up to which entries may be read from the log. The core's commit index is not safe for that: it can
-   * be one turn ahead, while the log still holds old entries that the core has replaced.
+   * The highest committed index that may be read from the log. Do not use the core's commit index for reading. The core
+   * runs up to one event-loop turn ahead of the log, so the log may still hold entries that the core has replaced.
    */
   readonly commitIndex: LogIndex;
   /** Adds newly committed entries. The range must follow the previous one, or the index given to `resume`. */

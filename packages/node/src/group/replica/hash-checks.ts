@@ -103,8 +103,9 @@ export class HashChecks {
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // A tie keeps the alarm raised while its hashes conflict. The hashes of members that have since been removed or
-    // found to differ are ignored, because there may never be another check to clear the tie.
+    // A tie (conflicting hashes without a majority) raises the alarm. Leave out the hashes of members that have since
+    // been removed or found to differ. If the remaining hashes agree, the tie is resolved without waiting for another
+    // check.
     const left = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
@@ -211,7 +212,7 @@ export class HashChecks {
     own.hash = hashWhole(point, hash, stateHash);
     own.next = next;
     own.where = whereOf(start, next);
-    // Restart the interval now, so that garbage collection, which a check holds back, gets time to run.
+    // A check blocks garbage collection. Count the interval from the end of the check, so that collection can run.
     this.#lastMs = performance.now();
     this.#reports.add(own.index, this.#options.self, own.hash);
     this.#askedMs = performance.now();

@@ -86,8 +86,8 @@ export class LogCompaction {
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
     );
-    // `appliedIndex` is a limit too, because the core learns it only at the end of a batch, so it can trail a
-    // checkpoint.
+    // The core learns the applied index only at the end of a batch, so its `appliedIndex` can be lower than the
+    // checkpoint. Do not compact beyond either of them.
     return logIndex(Math.min(checkpoint, appliedIndex, tail, ...forMembers));
   }
 

@@ -71,8 +71,8 @@ function demandOwnLog(
   // it joined, in which another server may have had its name.
   if (index < membersIndex) return;
   const { directory = null, voters } = configuration;
-  // The founding configuration has no `directory` of names, so this server's id must be among its voters. A
-  // configuration without voters passes, because a joining node starts with one.
+  // If the configuration has a `directory`, look up this server's id by name. The founding configuration has none, so
+  // look for the id among the voters. A joining node starts with no voters at all, which is accepted.
   const known = directory?.members.find((member) => member.name === name)?.id ?? null;
   const isOther = directory === null ? voters.length > 0 && !voters.includes(serverId(own)) : known !== null;
   if (!isOther || known === own) return;

@@ -4,7 +4,10 @@ import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
 
-/** The term in all messages about a snapshot that replaces a damaged store. It is 0 so that older nodes ignore them. */
+/**
+ * Marks a transfer that a member requested in order to replace its damaged store. All messages of such a transfer carry
+ * this term in place of a real one. It is 0 so that older versions ignore the messages.
+ */
 export const ASKED = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */
@@ -19,7 +22,10 @@ export interface SnapshotGiverOptions extends Omit<SnapshotSenderOptions, "annou
   readonly appliedIndex: () => LogIndex | null;
 }
 
-/** Sends snapshots to members with a damaged store. A follower may do so too: stores hold only committed data (R26). */
+/**
+ * Sends snapshots to members whose store is damaged. Followers may send them as well as the leader, because every store
+ * holds only committed data (R26).
+ */
 export class SnapshotGiver {
   readonly sender: SnapshotSender;
   readonly #options: SnapshotGiverOptions;

@@ -9,7 +9,7 @@ import { ASKED } from "./giver.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
-/** During a transfer, the CPU throttle is loosened a little at this interval, so that a busy machine still finishes. */
+/** The CPU throttle is loosened at this interval, so that a transfer finishes even on a busy machine. */
 const HURRY_MS = 15_000;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;

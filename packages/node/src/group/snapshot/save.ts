@@ -46,9 +46,9 @@ export async function sendSaved(options: SaveOptions, response: ServerResponse):
 }
 
 /**
- * Tracks whether the client is still reading. It watches the socket as well as the response, because Node does not
- * notify a pipelined response that is still queued when the connection closes. Such a response would keep its snapshot
- * open forever (C7).
+ * Tracks whether the client is still reading. It listens for `close` on the socket as well as on the response. A
+ * pipelined response that is queued behind another gets no `close` event from Node, and would otherwise keep its
+ * snapshot open forever (C7).
  */
 class Receiver {
   readonly #response: ServerResponse;

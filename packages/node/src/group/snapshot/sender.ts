@@ -60,7 +60,6 @@ export class SnapshotSender {
     return follower === undefined ? null : (follower.transfer?.base ?? follower.announced.base).index;
   }
 
-  /** Records the snapshot announcements among the core's outgoing messages. */
   announced(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind !== "installSnapshot" || !message.withData) continue;

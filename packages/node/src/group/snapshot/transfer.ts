@@ -8,7 +8,9 @@ import type { Bandwidth } from "./bandwidth.js";
 const WINDOW_CHUNKS = 8;
 
 const RESEND_TIMEOUT_MS = { min: 250, max: 30_000 };
-/** Each acknowledgement cuts the resend timeout by at most 1/16, because a burst can make a slow link look fast. */
+/**
+ * The resend timeout shrinks by at most 1/16 per acknowledgement, as a burst of them can make a slow link look fast.
+ */
 const TIMEOUT_DECAY = 15 / 16;
 
 export interface TransferOptions {

@@ -77,9 +77,10 @@ export class ClusterClock {
   }
 
   /**
-   * Returns the timestamp for a stream record, normally the agreed time. While no majority agrees, the last agreed time
-   * keeps running. If this leader has never had an agreed time, it uses the earliest of the members' clocks that is not
-   * before `notBeforeMs`. Erring early is safer, because a timestamp in the future cannot be corrected.
+   * Returns the timestamp for a stream record, which is normally the time that a majority agrees on. Otherwise:
+   * - If a majority agreed earlier in this term, that time is extrapolated with the monotonic clock.
+   * - If not, the earliest member clock that is not before `notBeforeMs` is used. An early timestamp is the safer
+   *   error, because a timestamp in the future cannot be corrected.
    */
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;

@@ -13,8 +13,10 @@ export interface LeaderCalendarOptions extends ClusterClockOptions {
 }
 
 /**
- * Reports this member's wall clock to the leader. On the leader, it also maintains the "calendar": the replicated
- * offset that converts log time, the clock stamped on entries, to the date and time that a majority agrees on (F11).
+ * Reports this member's wall clock to the leader. On the leader, it also maintains the "calendar" (F11).
+ *
+ * Entries are stamped with log time, which is not a date. The calendar is a replicated offset: adding it to the log
+ * time gives the date and time that a majority of the voters agree on.
  */
 export class LeaderCalendar {
   readonly #options: LeaderCalendarOptions;

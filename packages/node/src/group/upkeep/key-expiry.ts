@@ -5,7 +5,7 @@ import { BackgroundScan } from "./background-scan.js";
 const ENTRY_KEYS_MAX = 200;
 const ENTRY_BYTES_MAX = 64 * 1024;
 const SCAN_KEYS_MAX = 2_000;
-/** A clock entry is proposed after 1% of the time until the next key expires, clamped to these bounds (see `next`). */
+/** The bounds on the interval between clock entries, which is otherwise 1% of the time until the next key expires. */
 const CLOCK_ENTRY_MS_MIN = 200;
 const CLOCK_ENTRY_MS_MAX = 10_000;
 const NO_KEY = new Uint8Array();
@@ -30,7 +30,7 @@ export class KeyExpiry {
 
   /**
    * Returns the next command, or null. It must not be called while an earlier command is in flight. `nowMs` is the
-   * leader's elapsed time (F11), and `appliedMs` is the elapsed time of the last applied entry.
+   * current time and `appliedMs` is the time of the last applied entry, both on the replicated TTL clock (F11).
    */
   next(nowMs: number, appliedMs: number): Command | null {
     if (this.scan.isRunning) return null;
@@ -59,7 +59,7 @@ export class KeyExpiry {
     return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
   }
 
-  /** Scans for expired keys. `#from` never passes `appliedMs`, since new keys may expire at any time after that. */
+  /** Scans for expired keys. Entries not yet applied may add keys due from `appliedMs` on, so `#from` stops there. */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
     const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;

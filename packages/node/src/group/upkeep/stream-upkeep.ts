@@ -1,9 +1,7 @@
 import type { Command, StreamReads } from "@raftkv/fsm";
 import { BackgroundScan } from "./background-scan.js";
 
-/**
- * The shortest interval between rounds. A round checks all streams, and reads the store only for those needing work.
- */
+/** The shortest interval between rounds. A round is one pass over all streams that need upkeep. */
 const ROUND_MS = 500;
 /** The most streams examined in one background read. */
 const SCAN_STREAMS_MAX = 32;
@@ -38,9 +36,9 @@ export class StreamUpkeep {
     if (this.#names.length === 0) {
       this.#roundEndMs ??= nowMs;
       const sinceMs = nowMs - this.#roundAtMs;
-      // A large trim takes many entries. A round proposes only the first, and `#sweepOn` proposes the rest between
-      // rounds. With many streams, rounds would run back to back and leave no time for that. While trims remain, the
-      // next round is therefore put off for as long as this round took.
+      // A large trim takes many entries. A round proposes only the first entry, and `#sweepOn` proposes the rest in the
+      // gap before the next round. A round over many streams can outlast `ROUND_MS` and leave no gap. So while trims
+      // are unfinished, the gap may last as long as the round did.
       const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
       const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
       if (sweep !== null || sinceMs < ROUND_MS) return sweep;

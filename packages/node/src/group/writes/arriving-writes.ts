@@ -9,8 +9,9 @@ import { STOPPING, overloaded } from "../../base/refusals.js";
  */
 const HOLD_MS_MAX = 3;
 /**
- * A batch with at least this many writes forwarded by other members is called a "crowd". The next forwarded writes wait
- * until the crowd is answered. After a smaller batch they do not wait, because there is CPU to spare.
+ * A batch with at least this many writes forwarded by other members is called a "crowd". After a crowd, further
+ * forwarded writes wait until the crowd is answered, so that they form one large batch and save CPU time. A smaller
+ * batch means that the load is light, so no such wait follows it.
  */
 const CROWD_WRITES = 8;
 /** The most bytes proposed per turn. The log accepts 512 MiB at a time, and the margin allows for one huge write. */

@@ -133,7 +133,6 @@ function firstIndexOf(frames: readonly Frame[]): LogIndex {
   return frames[0]?.index ?? logIndex(0);
 }
 
-/** Returns the size of the log entry for a command of `commandBytes` bytes. */
 export function entryBytes(commandBytes: number): number {
   return frameSize(commandBytes);
 }

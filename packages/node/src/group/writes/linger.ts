@@ -2,7 +2,7 @@
 const NEARLY_ALL = 0.9;
 /** The shortest delay that a timer supports. */
 const WAIT_MS_MIN = 1;
-/** The longest wait, as a fraction of a batch's latency. A longer wait costs more than the larger batch saves. */
+/** The longest wait, as a fraction of the time that a batch takes from proposal to reply. */
 const SHARE_OF_BATCH = 1 / 2;
 /** A wait is a hit if the expected writes arrive. Lingering is suspended when the recent hit rate falls below this. */
 const HIT_RATE_MIN = 0.6;

@@ -21,8 +21,8 @@ export class PendingWrites {
     for (const proposal of appended.proposals) {
       proposal.term = appended.term;
       proposal.index = index;
-      // A write may still be pending at this index from an earlier term, in which this server led and then lost the
-      // entry. Another server may still hold that entry and commit it, so the outcome is unknown (C1).
+      // This server may have led in an earlier term and appended a write at the same index, which was later truncated.
+      // Another server may still hold that older entry and commit it, so the older write's outcome is unknown (C1).
       const replaced = this.#byIndex.get(index);
       replaced?.refused(OUTCOME_UNKNOWN);
       this.#byIndex.set(index, proposal);

@@ -5,7 +5,7 @@ import { unavailable } from "../../base/refusals.js";
 const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
 interface Waiting {
-  /** The log index to wait for, or 0 to wait only for the writes from before this process started. */
+  /** The log index to wait for. 0 means the writes that this node acknowledged before it last restarted. */
   readonly index: number;
   readonly expiresAtMs: number;
   readonly onApplied: () => void;
@@ -78,9 +78,9 @@ export class AnsweredWrites {
   #mayShow(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
-    // An `index` of 0 means that this process has acknowledged no write. The node may have acknowledged writes before
-    // it restarted, and the store may lack them, because a restart resets the store to its checkpoint (S3). Their
-    // indexes are unknown, so wait for the first read index obtained since the restart, which covers them all.
+    // An `index` of 0 stands for the writes acknowledged before the last restart. The store may lack those writes,
+    // because a restart resets it to its checkpoint (S3). Their indexes are unknown, but none is higher than the first
+    // read index obtained since the restart, so wait for that index.
     const needed = index > 0 ? index : (group.firstReadIndex ?? Infinity);
     // Without a leader this member cannot catch up, so it serves its local state instead of waiting.
     return needed <= group.appliedIndex || group.leader === null;

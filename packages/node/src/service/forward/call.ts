@@ -113,7 +113,7 @@ export class RequestCall extends LeaderCall {
     this.#onReply = from.onReply;
   }
 
-  /** True for membership requests. They cannot be deduplicated, so one is resent only if the last copy was refused. */
+  /** True for membership requests. These cannot be deduplicated, so they are resent only after a refusal. */
   get changesMembers(): boolean {
     return this.request[1] === Op.memberChange || this.request[1] === Op.leaderTransfer;
   }

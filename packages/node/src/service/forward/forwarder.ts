@@ -108,8 +108,8 @@ export class Forwarder {
   leaderChanged(leader: LeaderHint | null): void {
     this.#leader = leader;
     if (leader === null) return;
-    // Calls sent in an earlier term are resent, except for membership requests. Such a request may itself have caused
-    // the new term, so it keeps waiting for the old leader's answer.
+    // Resend the calls that were sent in an earlier term, except for membership requests. A membership request, such as
+    // a leadership transfer, may itself have caused the election, so the old leader may still answer it.
     this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
     this.#endRest();
   }
@@ -143,8 +143,8 @@ export class Forwarder {
     if (call === undefined) return;
     if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
-    // A resent copy normally gets the first copy's result, which the session stores. UNAUTHENTICATED is an exception:
-    // it applies only to this copy. An earlier copy may have succeeded, so the outcome is unknown.
+    // A resent copy normally gets the first copy's result from the session. UNAUTHENTICATED is different: it says only
+    // that this copy was rejected. An earlier copy may have succeeded, so the outcome is unknown.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
       this.#fail(call, UNKNOWN);
     else if (isToBeSentAgain(call, result)) this.#resting.push(call);
@@ -167,8 +167,8 @@ export class Forwarder {
     if (isToldAtOnce(result)) call.succeed(result);
     else {
       const succeed = (): void => call.succeed(result);
-      // The acknowledgment waits so that later reads on this node see the write. A stopping node serves no more reads,
-      // so it can acknowledge the write without having applied it.
+      // This kind of write is acknowledged only after this node has applied it, so that later reads here see it. If the
+      // node stops first, it serves no more reads, so the write can be acknowledged anyway.
       const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
       this.answered.whenApplied(call.expiresAtMs, succeed, late);
     }
@@ -281,8 +281,8 @@ export class Forwarder {
     this.#isOpeningSession = true;
     const command: Command = { kind: "sessionOpen", ttlMs: SESSION_TTL_MS };
     const refused = (refusal: RequestRefusal): void => {
-      // If no session can be opened, the writes that need one fail. After UNAVAILABLE they keep waiting instead,
-      // because `sessionOpen` may just have timed out, and writes with later deadlines can still succeed.
+      // If no session can be opened, fail the writes that need one. UNAVAILABLE is the exception: it may only mean that
+      // this `sessionOpen` timed out, so the writes keep waiting for another attempt.
       if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
@@ -348,9 +348,10 @@ export class Forwarder {
 }
 
 /**
- * Returns true if the result is an OVERLOADED refusal that should be retried. There are two such cases. First, an
- * earlier copy may have succeeded, and only a retry can reveal the outcome. Second, the leader stores too many results
- * whose receipt has not been confirmed, a condition that clears quickly.
+ * Returns true if the result is an OVERLOADED refusal that should be retried, which is so in two cases:
+ * - An earlier copy of the write may have succeeded, and only a retry can reveal the outcome.
+ * - The leader has reached its limit on results stored for sessions. Room is freed as soon as the receipt of those
+ *   results is confirmed.
  */
 function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
   if (result.kind !== "refused" || result.code !== "OVERLOADED") return false;
@@ -358,8 +359,9 @@ function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
 }
 
 /**
- * Returns true if the write can be acknowledged before this node has applied it, because later reads wait for it. The
- * other kinds change state such as leases, the compaction floor or alarms, which clients look up without that wait.
+ * Returns true if a write with this result can be acknowledged before this node has applied it. That is safe for writes
+ * to keys, because later reads of keys wait until the write is applied. Lookups of other state, such as leases, the
+ * compaction floor and alarms, do not wait, so a write that changes such state must be applied first.
  */
 function isToldAtOnce({ kind }: CommandResult): boolean {
   return (

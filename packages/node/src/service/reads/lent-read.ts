@@ -28,9 +28,11 @@ export interface LentRead {
 const EXPIRED_PERMIT: ReadPermit = { isValid: () => false };
 
 /**
- * Adapts a `LentRead` to `Read`. Normally the node checks `context.permit` after `run`, and reruns the read if the
- * permit has expired. A `LentRead` has already checked and replied by then, so the adapter replaces the permit: with an
- * expired permit if the read returned null, and otherwise with a permit that never expires.
+ * Adapts a `LentRead` to `Read`.
+ *
+ * After `run`, the node checks `context.permit` and repeats the read if the permit has expired. A `LentRead` makes that
+ * check itself, inside `run`, so the adapter replaces the permit to match the read's decision. If the read has replied,
+ * the new permit never expires. If the read returned null, the new permit is expired, which forces a repeat.
  */
 export function adaptLentRead(read: LentRead) {
   return {

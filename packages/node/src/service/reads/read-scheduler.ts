@@ -18,8 +18,8 @@ export interface ReadSchedulerOptions {
   /** Once a turn's large replies reach this size, further reads wait for a later turn (C5). */
   readonly turnBytesMax: number;
   /**
-   * Returns the number of writes and small reads so far. While that number grows, other clients are active. The
-   * scheduler then makes time for them by pausing after each event-loop turn that sent a large reply.
+   * Returns the number of writes and small reads so far. If the number has grown, other clients are active, and the
+   * scheduler leaves time for them by pausing after each event-loop turn that sent a large reply.
    */
   readonly otherRequests: () => number;
   /** Called if a read throws. That is a bug, because a read must report its errors to its client. */

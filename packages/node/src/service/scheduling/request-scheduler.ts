@@ -4,9 +4,7 @@ import type { Throttled } from "./request-throttle.js";
 /** Every connection may have this many requests and bytes in progress. A connection with more counts as busy. */
 const REQUESTS_MIN = 64;
 const BYTES_MIN = 256 * 1024;
-/**
- * While any client that is not busy is active, the busy connections together get only these fractions of the limits.
- */
+/** The fractions of the node's limits that the busy connections share while a non-busy client is active. */
 const REQUESTS_BESIDE_OTHERS = 1 / 2;
 const BYTES_BESIDE_OTHERS = 1 / 8;
 

@@ -77,8 +77,9 @@ export class RequestThrottle {
 
   ended(requests: number): void {
     this.#inProgress -= requests;
-    // `#inProgress` includes the `#leftOver` requests of earlier slices, so this slice ends when only that many remain.
-    // Requests are only counted, not identified. If a left-over request finishes first, this slice ends slightly early.
+    // The slice is over when only the `#leftOver` requests of earlier slices are still in progress. This is an
+    // estimate, because requests are counted but not identified: a finished left-over request is mistaken for one of
+    // this slice.
     if (this.#inProgress <= this.#leftOver && this.#beganAtMs !== null) this.#endSlice();
     this.#leftOver = Math.min(this.#leftOver, this.#inProgress);
   }

@@ -8,9 +8,7 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 const EVENTS_PER_TURN = 1_024;
-/**
- * `#wantedBy` checks whether to yield after this many changes, because one transaction can have 100,000 changes (C5).
- */
+/** `#wantedBy` may yield to the event loop after this many changes, as a transaction can have 100,000 changes (C5). */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
 /**
@@ -89,9 +87,9 @@ export class CatchingUp {
   }
 
   /**
-   * Returns the watcher that is furthest behind, which `#run` serves in every second round. As that watcher advances,
-   * it reaches the positions of the other watchers, and they then share its reads. If each watcher needed its own
-   * reads, the watchers might never catch up with new writes.
+   * Returns the watcher that is furthest behind. `#run` gives this watcher every second read, so that it reaches the
+   * positions of the other watchers and can share reads with them. Without sharing, the watchers might never catch up
+   * with new writes.
    */
   #furthestBehind(): Watcher | undefined {
     let last: Watcher | undefined;
@@ -105,9 +103,10 @@ export class CatchingUp {
       return await store.changes(from, { ...CHUNK, fromFloor });
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error;
-      // Cancel the watchers at or below the compaction floor. A watcher with `takesFloor` may start at the floor
-      // itself, so it normally stays. It is cancelled too if the read at the floor has just failed (`isFloorGone`),
-      // which happens when an older version of raftkv has compacted away the deletions of the floor revision.
+      // The history is compacted, so cancel the watchers at or below the compaction floor. A watcher with `takesFloor`
+      // is allowed to start exactly at the floor, and is kept. The exception is a failed read at the floor itself
+      // (`isFloorGone`). That happens if an older raftkv version did the compaction, and discarded the floor's
+      // deletions.
       const isFloorGone = fromFloor && from === error.floor;
       for (const watcher of this.#watchers) {
         if (watcher.revision > error.floor - (watcher.takesFloor && !isFloorGone ? 1 : 0)) continue;

@@ -50,8 +50,8 @@ export class ChangeEvents {
   }
 
   /**
-   * Returns the key's previous value. The read is at `revision - 1`, which gives the same value as a read at
-   * `previousRevision` but is less likely to be below the compaction floor.
+   * Returns the key's previous value. The key did not change between `previousRevision` and `revision - 1`, so a read
+   * at either gives that value. The later one is used because it is less likely to have been compacted.
    */
   #before({ key, previousRevision, revision }: Change): KeyValue | null {
     if (previousRevision === 0) return null;

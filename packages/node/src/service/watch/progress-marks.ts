@@ -3,9 +3,9 @@ import type { Watcher } from "./watcher.js";
 const PER_TICK = 500;
 
 /**
- * Periodically sends the current revision (a progress mark) to each watch that asked for marks and has had no event for
- * an interval. After a reconnect, the client can resume from that revision, rather than from its last event, which may
- * have been compacted (F6).
+ * Periodically sends the current revision (a progress mark) to idle watches that asked for marks. A client that
+ * reconnects can then resume from the mark. Without marks it would resume from its last event, whose revision may have
+ * been compacted by then (F6).
  */
 export class ProgressMarks {
   readonly #intervalMs: number;

@@ -19,7 +19,7 @@ import { growsStore } from "./grows-store.js";
  */
 type PermitHolder = ClientProposal | WriteCall;
 
-/** Writes that wait for a permit may total `limitBytes` plus this, so that even a small limit has a useful queue. */
+/** Writes that wait for a permit may total `limitBytes + WAITING_BYTES`, so a small limit still allows a queue. */
 const WAITING_BYTES = 16 * 1024 * 1024;
 
 export interface WriteAdmissionOptions {
@@ -101,9 +101,7 @@ export class WriteAdmission {
     this.#refuseWaiting((write) => write.needsLeader && !this.#hasRoomFor(write), refusal);
   }
 
-  /**
-   * Drops a closed connection's waiting writes. Its writes in the log keep their permits until the outcome is known.
-   */
+  /** Drops a closed connection's waiting writes. Writes already in the log keep their permits until they finish. */
   disconnected(origin: WriteOrigin): void {
     this.#refuseWaiting((write) => write.needsLeader && write.origin === origin, STOPPING);
   }
