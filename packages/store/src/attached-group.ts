@@ -3,9 +3,9 @@ import type { SmallStateSlices } from "./checkpoint/small-state.js";
 /** The Raft group's state machine, which applies log entries to the store. */
 export interface AttachedGroup {
   /**
-   * Returns the state other than keys, such as leases and sessions, as of the last applied entry. The slices must show
-   * that moment even if more entries are applied while they are read, and their bytes must not change. The store calls
-   * this method when it samples a checkpoint, and always reads every slice.
+   * Returns the state other than keys, such as leases and sessions, as of the last applied entry. More entries may be
+   * applied while the store reads the slices, but they must not affect the slices or their bytes. The store calls this
+   * method at the start of a checkpoint, and always reads every slice.
    */
   smallState(): SmallStateSlices;
   /** Called when an entry takes effect, with the net change in the number of keys attached to `lease`. */

@@ -19,7 +19,10 @@ export class CopiedChanges {
   readonly #last: number;
   #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
-  /** Takes the source's position. Revisions up to `floor` may have been compacted, so they never count as empty. */
+  /**
+   * Takes the source's position. A revision without changes is recorded as empty only if it is above `floor`, because
+   * compaction may have removed the changes of the other revisions.
+   */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
     this.#reached = floor;
     this.#last = revision;

@@ -46,8 +46,8 @@ export class RecordsAudit {
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
-    // The key's previous change must exist, unless this change created the key (version 1). In that case any previous
-    // change is a deletion, which may have been garbage-collected (S4).
+    // The key's previous change must exist. The check is skipped if this change created the key (version 1), because
+    // the previous change can then only be a deletion, and deletions may have been garbage-collected (S4).
     if (version !== 1) this.#expectChange(key, previous);
   }
 

@@ -55,8 +55,8 @@ export class RevisionTally {
 
   #missing(revisions: { from: number; to: number }, expected: string, found: string): Error {
     const { database, floor } = this.#source;
-    // A gap above the compaction floor is corruption. A gap at the floor is reported as compacted, because older
-    // versions of raftkv garbage-collected the deletions at that revision.
+    // Missing changes normally mean corruption. The exception is the revision at the compaction floor. Older versions
+    // of raftkv garbage-collected the deletions of that revision, so a gap there is reported as compacted.
     if (revisions.from <= floor) return new CompactedError(revisions.from, floor);
     return new StoreCorruptError(database.location, expected, found, { revisions });
   }

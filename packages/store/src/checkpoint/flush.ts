@@ -13,8 +13,8 @@ export interface FlushSource extends DurabilityTarget {
 /**
  * Writes the immutable memtable as a table of latest versions, and makes all earlier writes durable (S2).
  *
- * The change records must be durable before the table is written, because a rollback reads them to learn which keys to
- * restore (S1).
+ * The change records must be durable before the table is written. After a crash, the store rolls back to its last
+ * checkpoint, and it reads the change records to learn which keys to restore (S1).
  *
  * The garbage collector may safely run during the flush. It collects only up to the last checkpoint, and all versions
  * in this memtable are newer than that checkpoint.

@@ -45,13 +45,12 @@ export interface ReturnSource {
  *   - Each change stores its base, which is the revision that its key had at the checkpoint.
  *   - A latest version reaches the tables only after its change is durable (see `flushMemtable`).
  *
- * Two invariants follow:
- *   1. If a key's latest version differs from the checkpoint, a surviving change identifies the version to restore.
- *   2. If the lease index differs from the checkpoint for a key, the change that caused the difference survives.
+ * So if a key's latest version or its lease index record was modified after the checkpoint, LevelDB still holds a
+ * change of that key, and the change's base identifies the version to restore.
  *
- * The rollback preserves both invariants, so an interrupted rollback can simply start again. It first restores a group
- * of latest versions durably. It then deletes their changes and restores their lease index records in one batch. That
- * batch is not synced, because the next rollback repeats it if it is lost.
+ * The rollback deletes changes last, so it can simply start again if it is interrupted. For each group of keys, it
+ * first restores the latest versions durably. It then deletes the keys' changes and restores their lease index records
+ * in one batch. That batch is not synced, because the next rollback repeats it if it is lost.
  */
 export async function returnToCheckpoint(source: ReturnSource): Promise<number> {
   const { database, checkpoint, latest } = source;

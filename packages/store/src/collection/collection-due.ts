@@ -18,10 +18,10 @@ export interface CollectionDueOptions {
 /**
  * Decides when to garbage-collect history, and tracks the write rate.
  *
- * A collection run removes a range of old changes, but it must preserve each key's newest change. Preserving one change
- * costs ten times as much as removing one in bulk. A run preserves at most one change per key, however long its range
- * is, so a few large runs are cheaper than many small ones. A busy store therefore waits until at least half of its
- * history can be collected.
+ * A collection run removes a range of old changes, but it must keep each key's newest change. Keeping a change is the
+ * expensive part: it costs ten times as much as removing one. A long run keeps no more than one change per key, just as
+ * a short run does, so a few long runs are cheaper than many short ones. A busy store therefore waits until at least
+ * half of its history can be collected.
  */
 export class CollectionDue {
   readonly #options: CollectionDueOptions;

@@ -5,11 +5,14 @@ import { performance } from "../bytes/timers.js";
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
 const CHANGES_PER_TURN = 512;
 const REST_MS = 4;
-/** After a merge (a manual LevelDB compaction), the minimum pause is twice the merge's duration or this, if less. */
+/**
+ * After a merge (a manual LevelDB compaction), the collector pauses for at least twice as long as the merge took. This
+ * constant caps that minimum pause.
+ */
 const MERGE_REST_MS = 1_000;
 /**
- * The target speeds of scanning and merging, as multiples of the write rate. Each change is scanned twice and merged
- * once. Collecting a change therefore takes 2/5 + 1/2.3, or about 5/6, of the time that writing the change took.
+ * The collector aims to scan changes 5 times as fast as clients write them, and to merge them 2.3 times as fast. Each
+ * change is scanned twice and merged once, so collecting it takes 2/5 + 1/2.3, or about 5/6, of the time to write it.
  */
 const SCAN_SPEED = 5;
 const MERGE_SPEED = 2.3;
@@ -52,7 +55,7 @@ export class CollectionPace {
 
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
-    // With a write rate of 0, the time limit would allow no revisions at all, so the limit is ignored.
+    // Convert the time limit to a number of new revisions. An idle store would get 0, so it has no time limit.
     const allowed = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
     this.#dueRevision = position.revision;
     this.#lastRevision = position.revision + allowed * SHARE_OF_TIME;
@@ -80,8 +83,8 @@ export class CollectionPace {
   }
 
   /**
-   * Pauses after some work. `changes` is the time budget for that work, measured in changes written by clients. The
-   * pause lasts `leastMs`, or longer if the collector is ahead of schedule.
+   * Pauses for at least `leastMs` after some work. The schedule allows that work as much time as clients need to write
+   * `changes` changes. If the collector is ahead of this schedule, the pause is longer.
    */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;

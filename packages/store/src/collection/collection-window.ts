@@ -14,8 +14,8 @@ const RECORDS_PER_READ = 64;
 const READ_AHEAD_BYTES = 256 * 1024;
 const NOTED_PACKS_PER_READ = 64;
 /**
- * The number of records to read after a note has been scanned. It usually suffices to reach the next note, because only
- * a few unpacked changes and one pack lie between two notes.
+ * The size of the first read after a note. The read only has to reach the next note, and usually just one pack and a
+ * few unpacked changes come before that note.
  */
 const RECORDS_BETWEEN_NOTES = 2 * PACK_REVISIONS;
 /** A note is used only if it covers at least this many packs. The threshold is lower if `removalsMax` is small. */
@@ -218,8 +218,8 @@ export class CollectionWindow {
         continue;
       }
       const pack = packs[looked++];
-      // A missing pack can be skipped. An interrupted run removed the pack, and that run had already removed the
-      // versions that the pack's changes replaced.
+      // A pack can be missing if an earlier, interrupted run deleted it. That run removed the versions that the pack's
+      // changes replaced before it deleted the pack, so there is nothing left to do.
       if (pack !== undefined) this.#scanPack(pack, deletions);
     }
     this.#notedAt = to;
@@ -230,8 +230,9 @@ export class CollectionWindow {
   }
 
   /**
-   * Returns true if all versions that this pack replaces are in packs of this window. The note alone then identifies
-   * those versions: it lists their revisions, and a packed revision has exactly one change.
+   * Returns true if the pack at `index` can be processed from the note alone. The note lists the revisions that the
+   * pack's changes replace, but not the keys. A revision is enough if it is in a pack of this window, because a packed
+   * revision has exactly one change.
    */
   #isWithin(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;
@@ -280,9 +281,9 @@ export class CollectionWindow {
       return;
     }
     this.#garbage.passed(modRevision, change.to - change.headerFrom);
-    // Mark the key's previous version as obsolete, unless this change created the key (version 1). In that case the
-    // predecessor is a deletion, which marked itself when it was scanned. Marking the deletion twice could write a
-    // placeholder (`MARK`) that is never cleaned up.
+    // Mark the key's previous change as obsolete. Skip this if the key was just created (version 1). Its previous
+    // change is then a deletion, and the scan has already marked that deletion. A second mark could leave a placeholder
+    // record (`MARK`) in LevelDB forever.
     if (previous !== 0 && version !== 1) this.#dead.add(previous, change);
     if (version > 0) return;
     if (modRevision < this.#floor) this.#dead.add(modRevision, change);

@@ -17,7 +17,7 @@ import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
 import { performance } from "../bytes/timers.js";
 
-/** Limits the deleted keys per window, because their records in the tables are all removed in one event-loop turn. */
+/** Limits the deleted keys per window, because all their tombstones are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
 const UNSEEN: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
@@ -235,12 +235,11 @@ export class Collector {
   }
 
   /**
-   * Durably removes the tombstones of the keys in `collectable` from the tables of latest versions. This must happen
-   * before the keys' deletions are removed from the history, because the collector finds tombstones only by scanning
-   * the history.
+   * Durably removes the tombstones of the keys in `collectable` from the tables of latest versions. The collector finds
+   * a tombstone only by scanning the matching deletion in the history, so the tombstone must be removed first.
    *
-   * A concurrent put is safe. An earlier put has taken its key out of `collectable`, and a later put is queued after
-   * this batch.
+   * This cannot erase a concurrent put of the same key. A put before this call has taken the key out of `collectable`,
+   * and a put after this call is queued behind the batch.
    */
   async #removeCollectable(): Promise<void> {
     const { database, queue, collectable } = this.#source;

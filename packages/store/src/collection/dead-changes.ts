@@ -93,9 +93,9 @@ export class DeadChanges {
   /**
    * Yields the remaining batches in revision order. Each batch must be durable before the next is written.
    *
-   * The collector finds an obsolete version only by scanning the change that replaced it. If a crash removed that
-   * change but kept the obsolete version, the version would never be collected. For the same reason the `notes`, which
-   * list replaced versions (see `PackNotes`), are deleted last.
+   * The order matters after a crash. The collector finds an obsolete version only by scanning the newer change that
+   * replaced it. If the newer change were removed first, a crash could leave the obsolete version behind forever. The
+   * `notes` also point to obsolete versions (see `PackNotes`), so they are deleted last.
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
     yield* this.#before.takeAll();

@@ -134,7 +134,7 @@ export class Garbage {
       rest.bytes += block.bytes - deadBytes(block);
     }
     this.#blocks.splice(begin, end - begin);
-    // Replace the merged blocks with one block for their live records. One is enough, as at least half were dead.
+    // At least half of the merged records were dead, so the live records fit in a single block.
     this.#put(begin, rest);
     return { from, to, bytes, records };
   }

@@ -31,12 +31,14 @@ export function firstOfPack(revision: number): number {
 }
 
 /**
- * Returns a key that no record has. LevelDB reports a failed flush only on the next write, so the store deletes this
- * key as a dummy write after each flush (S2). Two constraints determine the key:
- *   - It sorts just after `revision`. A distant key would widen the key range of LevelDB's newest table, and LevelDB
- *     would then compact all tables in that range.
- *   - It is never the key of a future pack or note (see `PackNotes`). LevelDB can let an old tombstone hide a newer
- *     record that is in another table of the same level.
+ * Returns a key that no record has. After each flush, the store deletes this key as a dummy write, because LevelDB
+ * reports a failed flush only on the next write (S2).
+ *
+ * The key sorts just after `revision`. A distant key would widen the key range of LevelDB's newest table, and LevelDB
+ * would then compact all tables in that range.
+ *
+ * The key also avoids the first two revisions of a pack, whose keys a later pack or note (see `PackNotes`) may use.
+ * LevelDB could let the dummy deletion hide such a record, even though the record is newer.
  */
 export function barrierKey(revision: number): Buffer {
   const next = revision + 1;
@@ -95,7 +97,7 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   return {
     nextv: async (count) => {
       const found: Entry[] = [];
-      // Load from disk only while `found` is empty. A large `count` then cannot make the result arbitrarily large.
+      // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
       while (
         found.length < count &&
         (blocks.isLoaded || (found.length === 0 && (await blocks.load(count))))

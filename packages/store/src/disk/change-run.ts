@@ -19,8 +19,8 @@ export class ChangeRun {
   readonly #key = new Scratch();
   readonly #ref = new ChangeRef();
   /**
-   * The changes in #bytes[#from, #to) are not in the batch yet. Depending on the next change, they may become part of a
-   * pack, or need the `FOLLOWED` flag, which says that their revision has a further change (S13).
+   * The changes in #bytes[#from, #to) are held back from the batch, because the next change decides how to write them.
+   * It may add to their pack. Or it may share the last one's revision, which sets that one's `FOLLOWED` flag (S13).
    */
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;

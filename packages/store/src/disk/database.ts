@@ -127,9 +127,9 @@ export interface DatabaseOptions {
   /** Whether to compress tables with Snappy. */
   readonly compression: boolean;
   /**
-   * Controls when scans trigger a merge of all sorted tables. A scan wastes one step for each outdated entry that it
-   * skips and for each value that it fetches from the history. The merge starts when the wasted steps reach this number
-   * times the number of entries in the tables.
+   * Controls when scans trigger a merge of all sorted tables. Scans count a wasted step for each outdated entry that
+   * they skip and for each value that they fetch from the history. With a setting of 2 and 1,000 entries in the tables,
+   * for example, the merge starts after 2,000 wasted steps.
    */
   readonly scanStepsPerEntry?: number;
 }

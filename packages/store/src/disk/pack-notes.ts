@@ -21,13 +21,13 @@ const NO_KEY = Buffer.alloc(0);
 export const UNNOTED = -1;
 
 /**
- * Writes notes that list which older versions a run of consecutive packs replaces. (A pack is one record with the
- * changes of eight revisions.) Without the notes, the garbage collector would have to read the whole history, which
- * takes half as much CPU time as writing the history.
+ * Writes notes for the garbage collector. A pack is one record with the changes of eight revisions, and its note lists
+ * the older versions that those changes replace. Without notes, the collector would have to read the whole history,
+ * which takes half as much CPU time as writing it.
  *
- * The notes of a run form one LevelDB record, which is stored among the changes. (A separate key prefix would make
- * LevelDB's tables overlap, which causes compactions.) The record's key is `changeKey(first + 1, NO_KEY)`, where
- * `first` is the run's first revision. No real change uses this key, because revision `first + 1` is inside a pack.
+ * The notes of consecutive packs form one LevelDB record. The record is stored among the changes, because a separate
+ * key prefix would make LevelDB's tables overlap and cause compactions. Its key is `changeKey(first + 1, NO_KEY)`,
+ * where `first` is the first pack's first revision. Revision `first + 1` is inside that pack, so the key is free.
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
