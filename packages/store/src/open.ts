@@ -70,10 +70,10 @@ export async function openAtCheckpoint(
     const undoneChanges =
       checkpoint === null ? 0 : await returnToCheckpoint({ ...options, ...parts, checkpoint });
     if (checkpoint !== null) {
-      // The rollback left LevelDB tombstones for the undone changes, and the log replay will write the same record keys
-      // again. LevelDB can let an old tombstone hide a newer record that is in another table of the same level, so the
-      // tombstones are compacted away first. This step runs even if nothing was undone, because an earlier process may
-      // have been killed between its rollback and this step.
+      // Compact away the LevelDB tombstones that the rollback left. The log replay will write the same record keys
+      // again, and LevelDB can let an old tombstone hide a newer record if both are in tables of the same level.
+      //
+      // Do this even if nothing was undone, because an earlier process may have been killed right after its rollback.
       const { gte, lt } = changesAfter(checkpoint.revision);
       await database.mergeChanges(gte, lt);
     }

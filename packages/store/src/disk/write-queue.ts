@@ -173,8 +173,8 @@ export class WriteQueue {
   }
 
   /**
-   * Performs a synced write after all queued entries, so that LevelDB reports any pending error. The batch must not be
-   * empty, so if no changes are queued, it deletes a nonexistent record.
+   * Performs a synced write after all queued entries, so that LevelDB reports any pending error. An empty batch would
+   * never reach LevelDB. If no changes are queued, the batch therefore deletes a key that does not exist.
    */
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();

@@ -9,7 +9,7 @@ import { compareKeys } from "../tables/key-order.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { CheckpointMarks, Version } from "../record/version.js";
 
-/** An address is `slab index * ADDRESSES_PER_SLAB + offset`. No change starts at a larger offset in its slab. */
+/** A change's address is `slab index * ADDRESSES_PER_SLAB + offset`. Its offset in the slab is always below this. */
 const ADDRESSES_PER_SLAB = 2 ** 16;
 const ADDRESSES_MIN = 1_024;
 /** An address array with more entries than this (2 MiB) is not reused. */

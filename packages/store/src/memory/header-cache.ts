@@ -16,9 +16,9 @@ import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
 
 /**
- * The number of cells per hash bucket. A full bucket evicts an entry. Evictions are costly, because after one, every
- * cache miss must search the memtables until the next flush. With 16 cells, fewer than 1 in 10,000 keys cause an
- * eviction. With 8 cells, 1 in 200 would.
+ * The number of cells per hash bucket. Adding a key to a full bucket evicts another key. Evictions are costly: once an
+ * unflushed key is evicted, every cache miss must also search the memtables until the next flush. With 16 cells, fewer
+ * than 1 in 10,000 keys cause an eviction. With 8 cells, 1 in 200 would.
  */
 const WAYS = 16;
 /** A cell has two words: the key's hash and the position of its entry (see `#cells`). */
@@ -104,7 +104,7 @@ export class HeaderCache {
     this.#cell = -1;
   }
 
-  /** The highest revision that may have been evicted or rejected. An uncached key has no version above it. */
+  /** No evicted or rejected entry had a higher revision. Every latest version above this revision is still cached. */
   get lostRevision(): number {
     return this.#lostRevision;
   }
@@ -374,8 +374,8 @@ export class HeaderCache {
     }
     const start = this.#head;
     this.#head = start + bytes;
-    // After the first wrap, new entries overwrite old ones. The revisions of the overwritten entries are not read, so
-    // assume the worst case, `newest`.
+    // Once the ring has wrapped, each new entry overwrites old ones. This method does not read their revisions, so it
+    // raises `lostRevision` to `newest`, the highest revision that they could have.
     if (this.#head >= 2 * ringBytes) this.#lost(newest);
     return start;
   }

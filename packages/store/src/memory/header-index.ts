@@ -88,7 +88,7 @@ export class HeaderIndex {
     return part.find(source, from, to, hash);
   }
 
-  /** After a miss, the key has no version above this revision, because such a version would still be in the index. */
+  /** After `find` misses, the missing key's latest version (if any) is at or below this revision. */
   get lostRevision(): number {
     return this.#part.lostRevision;
   }
@@ -136,7 +136,7 @@ export class HeaderIndex {
     for (const [number, part] of this.#parts.entries()) {
       if (!part.dropDeletions(flushedRevision)) continue;
       const bytes = this.#grownFor(GROWTH * part.liveBytes, this.#firstBytes);
-      // The new partition has room for all entries and evicts none, so its `newest` argument is unused.
+      // Pass a dummy for `newest`. It matters only for evictions, and the new partition has room for all entries.
       if (bytes < part.bytes) this.#rebuild(number, bytes, Infinity);
       yield;
     }

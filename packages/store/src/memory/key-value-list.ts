@@ -14,14 +14,14 @@ const ENTRIES_MIN = 1;
 const PAGE_ENTRIES = 1_024;
 const GROWTH_IN_PAGE = 32;
 /**
- * A read buffer holds blocks read from a table. An entry that points into a read buffer keeps the whole buffer alive.
- * The list may always keep this many bytes of read buffers alive, even if its entries use only a small part of them.
+ * A read buffer holds blocks read from a table. An entry that points into such a buffer keeps all of it in memory. A
+ * list may retain read buffers of this total size no matter how little of them its entries use.
  */
 const READ_BYTES_FREE = 512 * 1024;
 const COPIES_BYTES = 16 * 1024;
 /**
- * Values above this size are not copied. Such a value fills at least 1/8 of its buffer, so keeping the buffer alive
- * wastes little memory.
+ * Values above this size are not copied out of their buffer. Such a value fills at least 1/8 of the buffer, which
+ * limits the memory that it wastes by keeping the buffer alive.
  */
 const COPIED_BYTES_MAX = 1_024;
 

@@ -28,8 +28,8 @@ const NUMBER_BYTES = 17;
 /** The time that `shrink` may use per event-loop turn (C5). */
 const SHRINKING_TURN_MS = 2;
 /**
- * The value cache may grow to this multiple of the live data's size. The cache evicts its oldest values first, and at
- * this size only about 1 in 3,000 live values is old enough to be evicted.
+ * The value cache may grow to this multiple of the live data's size. The cache also holds overwritten values, and it
+ * evicts by age, so it needs spare room to keep the live ones. At this size it loses only about 1 in 3,000 of them.
  */
 const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;
@@ -43,12 +43,12 @@ const NO_SLAB = { slab: 0, start: 0 };
  * evicted a version that is not flushed yet, the tables may be outdated. Until the next flush, every index miss then
  * searches the memtables first.
  *
- * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts. Two
- * kinds of write therefore bypass the index: `putNew` of a numbered key, and the deletion of a numbered key that is not
- * indexed. This has two consequences:
- *   - While such a write is unflushed, an index miss on any numbered key also searches the memtables.
- *   - If the index holds a flushed deletion of a numbered key, the lookup counts as a miss, because `putNew` may have
- *     created the key again.
+ * Numbered keys, such as stream chunks, are many and rarely read, and indexing would double the cost of their puts. The
+ * index therefore skips `putNew` of a numbered key, and the deletion of a numbered key that is not already indexed.
+ * Lookups of numbered keys make up for this in two ways:
+ *   - Until a skipped write is flushed, an index miss also searches the memtables.
+ *   - An index entry that shows a flushed deletion is treated as a miss, because `putNew` may have created the key
+ *     again without updating the entry.
  */
 export class LatestVersions {
   readonly #database: Database;
@@ -62,7 +62,7 @@ export class LatestVersions {
   readonly before = new Predecessor();
   readonly #header = new Predecessor();
   #slotBefore: number | null = null;
-  /** The kinds of version that bypass the index if they are passed to `add` next. */
+  /** The kind of version that the next call to `add` leaves out of the index. */
   #leavesOut: "none" | "deletion" | "any" = "none";
   /** The revision of the last version that bypassed the index. */
   #leftOutRevision = 0;
@@ -150,7 +150,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A preloaded version cannot be stale. If a deletion bypasses the index, `add` removes the key from `#held`.
+      // A version in `#held` is still current, because `add` removes it when it leaves a deletion out of the index.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
@@ -187,8 +187,8 @@ export class LatestVersions {
 
   /**
    * Frees the memory of deleted keys and overwritten values after a flush (S15). `flushedBytes` is the size of the
-   * flushed memtable. The value cache keeps an extra `2 * flushedBytes`, because a busy store would soon allocate that
-   * memory again.
+   * flushed memtable. The value cache keeps twice that size as headroom, because a busy store is about to need it for
+   * new writes.
    */
   async shrink(flushedBytes: number): Promise<void> {
     const steps = this.#index.shrink(this.#memtables.flushedRevision);
@@ -202,7 +202,8 @@ export class LatestVersions {
 
   /**
    * Keeps a key's latest version in memory until `release`, so that applying the next log entry does not read the disk.
-   * If that entry changes the key, the held version does no harm, because lookups prefer the entry's change to it.
+   * The entry may then change the key. Lookups still return the new version, because they check held versions only
+   * after the index.
    */
   hold(version: Version): void {
     this.#expectUpTo(version, this.#memtables.newest);

@@ -45,7 +45,7 @@ export class MemtableScan {
     const scans = this.#scans;
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
-      // `first` advances last, because the other scans are compared with its current key.
+      // Advance every scan that is at the current key. `first` goes last, because its key is needed for comparing.
       if (scan !== first && compare(scan.ref, first.ref) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
       if (scan === first) break;

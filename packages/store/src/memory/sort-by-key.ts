@@ -12,8 +12,8 @@ export interface KeyRef {
 export type Locate<Ref extends KeyRef> = (id: number, ref: Ref) => void;
 
 /**
- * Keys are sorted as 64-bit integers. Each integer holds five bytes of a key, padded with zeros, then the key's
- * remaining length (capped at six), and then the key's index. Without the length, "ab" and "ab\0" would tie.
+ * Keys are sorted as 64-bit integers. Each integer holds five bytes of a key, padded with zeros. Next comes the number
+ * of bytes left in the key (capped at six), so that "ab" sorts before "ab\0". The lowest bits identify the key.
  */
 const WINDOW_BYTES = 5;
 const MORE = WINDOW_BYTES + 1;

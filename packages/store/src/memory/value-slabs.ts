@@ -27,8 +27,8 @@ export interface SlabPosition {
  * Caches values in append-only buffers, called slabs. When the cache is full, the oldest slab is evicted as a whole. To
  * keep popular values cached, readers copy a value to a newer slab when its slab gets old (see `isOld`).
  *
- * Written values and values read from disk fill separate slabs. A memtable keeps the slabs of its changes alive, so
- * mixing the two kinds would make the memtable keep values from disk alive too.
+ * New writes and values read from disk go into separate slabs. A memtable keeps every slab with one of its writes in
+ * memory until it is flushed, and values from disk should not be pinned along with them.
  *
  * An unreferenced slab is reused, unless a caller was given a view of it.
  */

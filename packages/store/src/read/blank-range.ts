@@ -4,8 +4,8 @@ import { latestIn } from "../record/record-keys.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
 /**
- * Returns true if the memtables and tables have no record in the range. Deletions and the tables' own tombstones count
- * as records too. The check can therefore stop at the first entry, and reads at most one block per table.
+ * Returns true if the memtables and tables have no record at all in the range, not even a deletion or a tombstone. Any
+ * entry settles the answer, so the check reads at most one block per table.
  */
 export async function isBlank({ database, memtables }: ScanSource, range: KeyRange): Promise<boolean> {
   // Yield when the time slice is used up (C5). One log entry may call this function a thousand times, and without disk

@@ -75,8 +75,8 @@ export async function hashContents(
         }
         const valued = source.history.withValue(version, key);
         addKey(hash, key, valued);
-        // An expiring key needs a record (a mark) in the lease index. If the mark were lost, the key would never expire
-        // and no other check would notice, so it is verified here (S13).
+        // A key expires only if it has a record (a mark) in the lease index. No other check would notice a lost mark,
+        // so the hash checks for it here (S13).
         if (
           isDueTime(version.lease) &&
           source.database.getSync(attachedKey(version.lease, key)) === undefined

@@ -28,8 +28,8 @@ export class History {
     let version = latest;
     while (version.modRevision > revision) {
       const older = stepBack(version, revision);
-      // Version 1 created the key, so the key did not exist just before it. Its predecessor is not read, because that
-      // is a deletion, which may have been garbage-collected (S4).
+      // If version 1, which created the key, is newer than `revision`, the key did not exist at `revision`. Return
+      // without reading the deletion before version 1, which may have been garbage-collected (S4).
       if (older === 0 || (older <= revision && version.version === 1)) return null;
       version = this.change(version.key, key, older);
     }

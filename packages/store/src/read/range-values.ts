@@ -67,8 +67,8 @@ export class RangeValues {
   #read(key: Buffer, revision: number): ValueRef {
     const { history, latest, memtables } = this.#source;
     const read = history.change(key.toString("latin1"), key, revision);
-    // Only a key's latest version may enter the key index. The scanned version is still the latest if the key is not in
-    // memory and no memtable has been flushed since the scan began.
+    // `keepScanned` requires the key's latest version. A write since the scan began would either still be in memory or
+    // have been flushed, so both cases are ruled out first. `keepValue` makes its own check.
     if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null)
       latest.keepScanned(read);
     else latest.keepValue(read);

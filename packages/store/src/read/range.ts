@@ -96,8 +96,8 @@ class RangeReader {
   readonly #maxBytes: number;
   readonly #skips: { left: number } | null;
   /**
-   * The number of keys per group. A group may include keys that `maxBytes` later cuts from the result. Such keys must
-   * not reach `onFound` or count against `skips` (F1), so the group size is 1 if `onFound` or `skips` is set.
+   * The number of keys per group. `maxBytes` is checked once per group, so the reader may take keys that it then drops.
+   * Dropped keys must not reach `onFound` or count against `skips` (F1). With either option, a group is one key.
    */
   readonly #aheadMax: number;
   /** The number of entries whose values have been fetched, and the total size of those entries. */
@@ -145,8 +145,8 @@ class RangeReader {
     const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // Wait for a full group before checking `maxBytes`. If `older` is set, check at once instead, because its value has
-    // just been read from the history and may be large.
+    // Sizes are normally checked against `maxBytes` once per group. A value from the history (`older`) is checked at
+    // once, so that a group cannot pile up many large values in memory.
     if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);

@@ -46,8 +46,8 @@ function serve(): void {
 
 /**
  * Wakes the waiting scans one at a time while time is left. A woken scan runs its step in microtasks, and the clock
- * must be checked after that step. The check therefore runs in a `nextTick` callback queued from a microtask, which
- * Node.js calls only after all microtasks have finished.
+ * must be checked after that step. The check therefore uses `nextTick`. When a microtask queues such a callback,
+ * Node.js runs it only after all other microtasks have finished.
  */
 function wakeNext(): void {
   const first = waiting.shift();
