@@ -33,8 +33,8 @@ export interface Change {
 /** Converts a version, whose value must be in memory, to a `Change`. */
 export function changeOf(version: Version, key: Uint8Array): Change {
   const { modRevision, sub, createRevision, lease, source, valueStart, valueEnd } = version;
-  // `previous` cannot tell whether the key existed: it may refer to a deletion on one replica, and be 0 on a replica
-  // that has garbage-collected the deletion. The version number is the same on all replicas.
+  // Use the version number to tell whether the key existed, because it is the same on all replicas. `previous` is not:
+  // it may point to a deletion on one replica, and be 0 on another that has garbage-collected the deletion.
   const existed = version.version !== 1;
   return {
     revision: modRevision,

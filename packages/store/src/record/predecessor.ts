@@ -130,11 +130,10 @@ export class Predecessor {
    * Returns the number of bases that the next version must store. A base is the revision that the key had at a
    * checkpoint, and a rollback restores the key to that revision.
    *
-   * A version needs one base for each checkpoint that a crash could roll back to. It cannot rely on the bases of
-   * earlier versions, because a crash may lose any version written since the checkpoint (S1).
+   * A crash may lose any of the versions written since a checkpoint (S1), so each of them must carry the base itself.
+   * There can be two bases: one for the last durable checkpoint, and one for a checkpoint that is being written.
    *
-   * If the key has not changed since a checkpoint, the base for that checkpoint is omitted, because it equals the next
-   * version's `previous` field.
+   * The key's first version after a checkpoint stores no base for it, because its `previous` field has the same value.
    */
   #basesFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;

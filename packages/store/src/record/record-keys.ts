@@ -28,7 +28,7 @@ const MARKED = 0x82;
  */
 export const MARK = Buffer.from([MARKED]);
 
-/** Returns true if the record is a MARK, which under a change key means that the change was garbage-collected. */
+/** Returns true if the record is a MARK. A MARK stored in place of a change means that the change was removed. */
 export function isMark(record: Buffer): boolean {
   return record.length === 0 || record[0] === MARKED;
 }

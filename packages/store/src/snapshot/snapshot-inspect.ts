@@ -123,7 +123,7 @@ class Contents {
     return this.#hash.digest("hex");
   }
 
-  /** A latest version may omit its value, which is then read from its change. All changes come earlier in the file. */
+  /** Adds a record. Changes precede latest versions in the file, so an omitted value can be read from its change. */
   add(record: Buffer, value: Buffer, offset: number): void {
     if (record[0] === ATTACHED) {
       this.attached += 1;

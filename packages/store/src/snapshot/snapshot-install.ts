@@ -37,9 +37,9 @@ export async function discardSnapshot(directory: string, disk: StoreDisk = REAL_
  * Completes or discards a snapshot installation that a crash interrupted. Returns true if it installed a snapshot. Call
  * it before opening the store.
  *
- * An installation begins by moving the log's base to the snapshot's index (S10). Nothing else moves the base past the
- * store's checkpoint (S4). If the base is past the checkpoint, the installation had begun and is completed here. If
- * not, the snapshot is discarded.
+ * The log's base is normally at or before the store's checkpoint (S4). Only the first step of an installation moves it
+ * further, to the snapshot's index (S10). A base past the checkpoint therefore means that an installation had begun,
+ * and this function completes it. In any other case the received snapshot is discarded.
  * @throws {StoreCorruptError} the checkpoint is corrupt, or is missing although the log has been compacted.
  */
 export async function settleSnapshot(

@@ -12,8 +12,8 @@ const RECORDS_PER_CHUNK_MAX = 4_096;
 export interface SnapshotReaderOptions {
   readonly source: SnapshotSource;
   /**
-   * `collected` is the revision up to which the history is garbage-collected. The receiver resumes collection from
-   * there. If the receiver started from an older revision, it would write removal marks for changes that it never had.
+   * `collected` is the revision up to which the history is garbage-collected. The receiver needs it to continue from
+   * there. Otherwise its collector would try to remove old changes that the snapshot does not contain.
    */
   readonly position: Position & { readonly collected: number };
   /** The state other than keys, such as leases and sessions, at `position`. */

@@ -5,7 +5,7 @@ import type { Table } from "./table.js";
 
 /** The usual maximum size of one read from a table. */
 const READ_BYTES_MAX = 64 * 1024;
-/** A long scan reads its whole range at once up to this size, as one read costs as much as scanning 200 entries. */
+/** A long scan reads a range of up to this size in one call, because each call costs as much as 200 entries. */
 const WHOLE_BYTES_MAX = 512 * 1024;
 
 /** The keys in [from, to), in ascending or descending order. */

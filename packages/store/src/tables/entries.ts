@@ -43,7 +43,7 @@ export class EntryOffsets {
   }
 }
 
-/** The offset after the varint that `readRest` last read. Returning it along with the value would allocate. */
+/** The second result of `readRest`: the offset after the varint. Returning a pair would allocate an object. */
 let restEnd = 0;
 
 /** Reads the rest of a varint that began with the byte `first`. An overlong varint gives an impossibly large value. */

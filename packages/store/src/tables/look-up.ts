@@ -5,7 +5,7 @@ import { BlockScratch } from "./table.js";
 import type { TablesView } from "./table-scan.js";
 import { performance } from "../bytes/timers.js";
 
-/** The time that `findMany` may use per event-loop turn (C5). Lookups vary too much in cost to be counted instead. */
+/** The time that `findMany` may use per event-loop turn (C5). It limits time, not keys, as lookup costs vary widely. */
 const LOOKUP_MS = 1;
 
 /** Returns a copy of the key's value, or undefined if the key is absent. */

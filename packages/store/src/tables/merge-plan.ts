@@ -20,9 +20,9 @@ export interface MergePlan {
  * Cassandra. Once FAN_IN tables of one tier have accumulated, they are merged along with any smaller tables between
  * them. Each entry is therefore rewritten once per tier.
  *
- * Only adjacent tables can be merged, and new tables are added at the front. Small tables behind a larger table can
- * therefore never reach FAN_IN, so they are merged as soon as two are adjacent. Without this rule, alternating small
- * and large flushes would leave hundreds of tables.
+ * There is one exception. Only adjacent tables can be merged, so small tables that are older than a large one are cut
+ * off from new small tables, and their group can never grow to FAN_IN. Such tables are merged as soon as two are
+ * adjacent. Otherwise alternating small and large flushes would leave hundreds of tables.
  */
 export function planMerge(tables: readonly TableSize[]): MergePlan | null {
   const tiers = tables.map(({ bytes }) => tierOf(bytes));

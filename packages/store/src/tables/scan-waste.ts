@@ -10,9 +10,8 @@ const STEPS_MIN = 100_000;
  * Counts the scan work that merging all tables would save. Each outdated entry that a scan skips is one wasted step,
  * and so is each value that a scan must fetch from LevelDB because the table entry lacks it.
  *
- * A merge is triggered when the wasted steps have cost about as much time as the merge would. Merging therefore at most
- * doubles the cost of scans, and a store without scans never pays for such merges. LevelDB's seek compaction is
- * similar.
+ * A merge starts once scans have wasted about as much time as the merge would take. These merges thus never cost more
+ * than the scans did, and a store without scans never runs them. LevelDB's seek compaction is similar.
  */
 export class ScanWaste {
   readonly #stepsPerEntry: number;

@@ -174,9 +174,8 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Durably writes `entries` as a new table. A batch that is written during the call counts as older than the new
-   * table, so the batch must not use the same keys. `revision` must be an upper bound on the revisions of all records,
-   * old and new.
+   * Durably writes `entries` as a new table. The table takes precedence even over batches written during the call, so
+   * such batches must not use the same keys. No record in this or any earlier table may be newer than `revision`.
    */
   async add(entries: EntrySource, revision: number): Promise<void> {
     this.#assertWritable();
@@ -300,9 +299,9 @@ export class SortedTables implements Records {
   }
 
   /**
-   * Returns the disk space that a merge of `tables` would have to spare. A merge may use only half of the free space,
-   * because a full disk would stop the node (W12). The result is that half minus the size of `tables`. If the result is
-   * negative, the merge is postponed until after the next flush.
+   * Returns the disk space that would be left over in a merge of `tables`. A merge may use only half of the free space,
+   * because a full disk would stop the node (W12). A negative result means that `tables` exceed that half, and the
+   * merge is postponed until after the next flush.
    */
   async #spareBytes(tables: readonly Table[]): Promise<number> {
     const bytes = tables.reduce((sum, { size }) => sum + size.bytes, 0);

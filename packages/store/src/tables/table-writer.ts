@@ -64,9 +64,8 @@ export class TableWriter {
 
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block may grow beyond BLOCK_BYTES to avoid a long separator in the index (see `#separate`). Such a block can
-    // end here if this key would give the next block a short separator, meaning less than 1/16 of the current block's
-    // size.
+    // A block normally ends at BLOCK_BYTES, but may grow larger if its separator is long (see `#separate`). End such a
+    // block early if this key would make a short separator for the next block: under 1/16 of the current block's size.
     const open = this.#used - this.#blockFrom;
     if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
       this.#endBlock();
@@ -126,14 +125,15 @@ export class TableWriter {
   }
 
   /**
-   * Computes the separator for a new block from the previous key, which is still in `#out` even after `writeOut`. Call
-   * this before copying the block's first entry, because the copy may overwrite the previous key.
+   * Computes the separator for a new block. This needs the previous block's last key, which is still in `#out`. Call
+   * this method before copying the new block's first entry, because the copy may overwrite that key.
    */
   #separate(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
-    // The index stays in memory. To keep it small, a block may grow to 16 times the length of its separator.
+    // The index holds every separator and stays in memory. Long separators would make it large, so a block with a long
+    // separator may grow to 16 times the separator's length.
     this.#blockBytes = Math.max(
       BLOCK_BYTES,
       Math.min(BYTES_PER_INDEX_BYTE * this.#separator.length, BLOCK_BYTES_MAX),
