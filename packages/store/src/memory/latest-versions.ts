@@ -29,7 +29,7 @@ const NUMBER_BYTES = 17;
 const SHRINKING_TURN_MS = 2;
 /**
  * The value cache may grow to this multiple of the live data's size. The cache also holds overwritten values, and it
- * evicts by age, so it needs spare room to keep the live ones. At this size it loses only about 1 in 3,000 of them.
+ * evicts by age, so it needs spare room to keep the live ones. At this size it evicts about 1 in 3,000 live values.
  */
 const CACHED_PER_HELD_BYTE = 8;
 const NO_SLOT = 0;
@@ -150,7 +150,7 @@ export class LatestVersions {
     const isLost = index.lostRevision > memtables.flushedRevision;
     return (
       (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A version in `#held` is still current, because `add` removes it when it leaves a deletion out of the index.
+      // A held version is still current, because a deletion that skips the index also removes the key from `#held`.
       (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
       this.#lookUp(keySource, keyFrom, keyTo)
