@@ -29,9 +29,7 @@ export interface SegmentUse {
   readonly seed: number;
   /** The number of bytes in use, including the header. */
   bytes: number;
-  /**
-   * Whether a later batch follows this segment's first batch. Recovery may discard only the last batch as torn (W3).
-   */
+  /** Whether another batch follows this segment's first batch. If so, the first batch cannot be torn (W3). */
   isFollowed: boolean;
   /** Whether the file has the standard size (W13). Recovered files do not, because opening truncates them. */
   readonly isRecyclable: boolean;
@@ -202,8 +200,7 @@ export class WalAppender {
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
-          // This batch now follows the previous batch. If this batch starts a segment, that one is in the segment
-          // before.
+          // Mark the previous batch's segment. That is the current segment, unless this batch started a new one.
           const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
           if (followed !== undefined) followed.isFollowed = true;
           // The next segment is prepared once this one is half full. It is then ready in time, and a small log never
