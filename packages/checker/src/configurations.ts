@@ -1,11 +1,13 @@
 /**
  * Remembers the configurations that the linearizability search has visited, so that none is explored twice. The search
- * builds an order by placing one operation after another. A configuration consists of the set of completed operations
- * placed so far, the resulting state, and how many open (unknown-outcome) operations of each class have been placed.
- * Open operations are in the same class if they have the same effect.
+ * builds an order by placing one operation after another. An operation is either completed or open, which means that
+ * its outcome is unknown. Open operations that have the same effect form a class.
  *
- * Placing an open operation is optional, so having more of them left never hurts. A configuration can therefore be
- * skipped if the search has already visited one that differs only in having used fewer open operations.
+ * A configuration has three parts: the set of completed operations placed so far, the resulting state, and the number
+ * of placed open operations in each class.
+ *
+ * Placing an open operation is optional, so a configuration with more of them left can do everything that one with
+ * fewer can. A configuration is therefore skipped if a visited one differs only in having used fewer open operations.
  */
 export class Configurations {
   readonly #used = new Map<string, Uint32Array[]>();

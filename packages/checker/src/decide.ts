@@ -6,8 +6,9 @@ import type { Part } from "./weaken.js";
 import { windows } from "./windows.js";
 
 /**
- * Limits on how many open (unknown-outcome) operations a search may place in a row in the order that it builds. A low
- * limit makes the search much cheaper, so the limits are tried in turn until a search reaches a verdict.
+ * A search builds an order by placing one operation after another. These are limits on how many open (unknown-outcome)
+ * operations it may place in a row. A low limit makes the search much cheaper but may hide a valid order, so the limits
+ * are tried in turn until a search reaches a verdict.
  */
 const RUNS = [1, 3, Number.POSITIVE_INFINITY];
 const NARROW_RUNS = [1, 3];
@@ -17,7 +18,7 @@ const NARROW_RUNS = [1, 3];
  */
 const NARROW_STEPS_EACH = 50;
 const NARROW_STEPS_MIN = 500_000;
-/** A window is a slice of the history with this many completed operations. Small ones are cheapest to search. */
+/** The numbers of completed operations in a window, which is a slice of the history. Small windows are cheapest. */
 const WINDOW_SIZES = [4, 12, 48];
 const WINDOW_STEPS = 100_000;
 

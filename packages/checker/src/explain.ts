@@ -12,12 +12,15 @@ export interface Violation<O extends Operation = Operation> {
   /** The operation whose response first makes the history non-linearizable. */
   readonly at: O;
   /**
-   * The operations, in call order, whose responses cannot all be correct, wherever the other operations are placed. If
-   * `isMinimal` is true, ignoring any one of these responses makes the rest linearizable.
+   * A set of operations, in call order, whose responses contradict each other no matter when the other operations took
+   * effect. If `isMinimal` is true, ignoring any one of these responses removes the contradiction.
    */
   readonly window: readonly O[];
   readonly isMinimal: boolean;
-  /** The position from which the history is invalid from any starting state. Null if the initial state matters. */
+  /**
+   * The history position at which the violation begins: the operations from there on are not linearizable, whatever the
+   * key held before. Null if the violation depends on the key's initial state.
+   */
   readonly since: number | null;
   /** The number of operations from `since` on that are not in `window`. Their responses are ignored. */
   readonly others: number;

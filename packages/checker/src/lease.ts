@@ -119,9 +119,9 @@ class LeaseFacts {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
     const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
-    // The deadline is one TTL after the latest grant or renewal. An observation that is itself a renewal does not
-    // extend its own deadline, because the lease had to be alive before that renewal. If a grant or renewal has an
-    // unknown outcome, it may have extended the lease at any time, so there is no deadline to check.
+    // The lease must expire one TTL after the latest grant or renewal. If the observation is itself a renewal, it is
+    // left out, because the question is whether the lease should still have existed when that renewal arrived. A grant
+    // or renewal with an unknown outcome may have extended the lease at any time, so then nothing is checked.
     const others = given.filter((one) => one !== operation);
     if (others.some(({ outcome }) => outcome === "unknown")) return null;
     const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));

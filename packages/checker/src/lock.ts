@@ -98,8 +98,8 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
 }
 
 /**
- * Calls `visit` for each operation. `highest` has the largest token among the `earlier` operations that returned before
- * the visited operation was called. If none had returned by then, the operation is skipped.
+ * Calls `visit(operation, highest)` for each operation. `highest` is chosen from the members of `earlier` that returned
+ * before `operation` was called, and is the one with the largest token. If none had returned, `visit` is not called.
  */
 function forEachAfter<O extends Granted | Guarded>(
   operations: readonly O[],

@@ -39,10 +39,11 @@ export interface KeyModel<O extends Operation, State> {
   /** Returns the value that an operation with an unknown outcome leaves in the object if it takes effect. */
   leaves(operation: O): Identity;
   /**
-   * Returns the value that the object must hold for `operation` to give its response. The search uses this value to
-   * choose which unknown-outcome operations to try just before `operation`: only those that write the value (see
-   * `leaves`). Returns `ANYTHING` if the search must try them all, and undefined if `operation` does not depend on the
-   * object's value.
+   * Returns the value that the object must hold for `operation` to give its response. Returns `ANYTHING` if no single
+   * value can be named, and undefined if the response does not depend on the object's value.
+   *
+   * The search uses the result for pruning. Just before `operation`, it tries only those unknown-outcome operations
+   * that write the needed value (see `leaves`).
    */
   finds(operation: O): Identity | undefined;
   /** Returns true if a completed operation is read-only, given its response. */

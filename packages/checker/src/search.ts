@@ -58,11 +58,9 @@ const NONE = Symbol("none");
  *
  * - A read-only operation that can come next is placed immediately, and no other position is tried. Moving such an
  *   operation earlier never invalidates an order.
- * - Open operations, whose outcome is unknown, are tried last. Open operations with the same effect form a class, and
- *   only the oldest unused one of each class is tried. An open operation is skipped if the next operation would reach
- *   the same state without it, or if no possible successor needs its effect.
- *
- * Reads therefore never make the search branch, and an open operation does so only where a client saw its effect.
+ * - An open operation, whose outcome is unknown, may be left out. It is therefore tried last, and only if the next
+ *   operation needs its effect. Open operations with the same effect are interchangeable and form a class, so only the
+ *   oldest unused one of each class is tried.
  */
 export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
@@ -147,7 +145,7 @@ export class Search<O extends Operation, State> {
     return this.#result("linearizable");
   }
 
-  /** Places read-only operations, then returns the first candidate, or null if the configuration is not new. */
+  /** Places all read-only operations that fit. Returns the next candidate, or null if the search was here before. */
   #arrive(): Cursor | null {
     while (this.#placeReadOnly());
     const first = this.#list.first();
@@ -213,8 +211,9 @@ export class Search<O extends Operation, State> {
   }
 
   /**
-   * Returns the state after `operation`, or undefined if its response is impossible. Also returns undefined if an open
-   * operation was just placed and `operation` would reach the same state without that open operation.
+   * Returns the state after `operation`, or undefined if its response is impossible. If an open operation was just
+   * placed, the step is also tried without it. The same result means that the open operation was unnecessary, so the
+   * branch is pruned by returning undefined.
    */
   #tryStep(operation: O): State | undefined {
     this.#steps += 1;

@@ -183,7 +183,7 @@ class StreamCheck {
     return this.#fences.find((each) => each.call > endOf(own) && endOf(each) < call);
   }
 
-  /** A sequence number without a known record must belong to an append with an unknown outcome. */
+  /** Checks for gaps in the sequence numbers. Only unread appends with an unknown outcome can explain a gap. */
   #checkGaps(): void {
     const unseen = this.#publishes.filter((each) => each.outcome === "unknown" && !this.#firsts.has(each));
     let spare = unseen.reduce((sum, { bodies }) => sum + bodies.length, 0);

@@ -10,7 +10,9 @@ import { weaken } from "./weaken.js";
 export function* windows<O extends Operation>(operations: readonly O[], size: number): Generator<Part<O>> {
   const done = operations.filter((operation) => operation.outcome === "ok");
   const open = operations.filter((operation) => operation.outcome === "unknown");
-  /** `latest[i]` is the latest return among `done[0..i]`. It shows where the backward scan for overlaps can stop. */
+  /**
+   * `latest[i]` is the latest return among `done[0..i]`. If it precedes a window, none of those operations overlap it.
+   */
   const latest: number[] = [];
   for (const operation of done) latest.push(Math.max(latest.at(-1) ?? 0, endOf(operation)));
   for (let from = 0; from < done.length; from += size >>> 1) {

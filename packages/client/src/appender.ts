@@ -82,8 +82,9 @@ export class Appender {
   #unanswered = 0;
   #waiters: Waiter[] = [];
   /**
-   * Appends that were made inside a callback and wait for room in the pipeline. They are admitted before `#waiters`,
-   * because room for `#waiters` may appear only after the callback has returned.
+   * The appends that were made inside a callback and are waiting for room in the pipeline. They are admitted before
+   * `#waiters`. Queueing them behind `#waiters` could deadlock, because `#waiters` may be waiting for that callback to
+   * end.
    */
   #callbackWaiters: Waiter[] = [];
   #failure: RaftKvError | null = null;
@@ -99,15 +100,16 @@ export class Appender {
   }
 
   /**
-   * Appends a batch. With a callback, the promise resolves once the batch is accepted, which is immediate unless the
-   * pipeline is full, and the callback receives the outcome. Without a callback, the promise resolves with the result
-   * after the callbacks of all earlier batches have run. Inside a callback that wait would deadlock, so there the
-   * promise resolves as soon as the reply arrives.
+   * Appends a batch.
+   * - With `callback`, the promise resolves once the batch is accepted, which is immediate unless the pipeline is full.
+   *   The callback receives the outcome.
+   * - Without `callback`, the promise resolves with the result after the callbacks of all earlier batches have run. If
+   *   `append` is called from one of those callbacks, it resolves as soon as the reply arrives, to avoid a deadlock.
    *
    * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
    * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
-   * or INVALID_ARGUMENT if the batch was not accepted. Without a callback, also the errors of `client.put`, and
-   * SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
+   * or INVALID_ARGUMENT if the batch was not accepted. Without `callback`, it also throws the errors of `client.put`,
+   * and SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
    */
   append(operations: readonly Operation[]): Promise<TxnResult>;
   append(operations: readonly Operation[], callback: AppendCallback, options?: RequestOptions): Promise<void>;

@@ -40,8 +40,8 @@ export async function connect(options: GivenConnectOptions): Promise<Client> {
         finder.otherClusters.connected();
         resolve();
       };
-      // Before giving up on the other endpoints, wait one more event-loop turn. If this process was stalled, their
-      // replies may have arrived in time but not been read yet.
+      // This runs when the wait for the other endpoints is over. If this process was stalled, their replies may have
+      // arrived in time but still be unread, so `succeed` is delayed by one event-loop turn.
       const afterReading = (): void => {
         lastLook = setImmediate(succeed);
       };

@@ -80,7 +80,7 @@ export function checkRangeFields(keys: Bytes | Range): void {
 export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
   const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
-  // If the options contain the range, as in `delete(plan.keys, plan)`, their `limit` is taken to be unrelated data.
+  // In a call like `delete(plan.keys, plan)`, the options are the caller's own object, so its `limit` is tolerated.
   if (hasLimit(keys) || (hasLimit(options) && !Object.values(options).includes(keys)))
     refuseOption(`${call}() has no option "limit": it deletes all keys of the range`);
 }

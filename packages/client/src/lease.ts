@@ -35,7 +35,7 @@ export interface Granted {
 }
 
 const MARGIN_PERCENT = 10;
-/** With a larger margin, the lease could count as lost before its renewal, sent at 1/3 of the TTL, is answered. */
+/** A renewal is sent after a third of the TTL. A larger margin would leave too little time for its reply. */
 const MARGIN_PERCENT_MAX = 50;
 
 export function toMarginPercent(value: number | undefined): number {

@@ -5,8 +5,8 @@ import { KeyValue } from "./key-value.js";
 /** A scratch object that is reused for every entry. */
 const METADATA = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
 /**
- * Adjacent entries are copied out of the frame in blocks of up to this size, because one buffer per entry would double
- * the decoding time. A retained value keeps only its block in memory, not the whole frame (J).
+ * Adjacent entries are copied out of the frame together, in blocks of up to this size. A copy per entry would double
+ * the decoding time. Without any copy, one value that the caller retains would keep the whole frame in memory (J).
  */
 const SHARED_BYTES = 16 * 1024;
 

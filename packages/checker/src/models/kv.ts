@@ -70,8 +70,8 @@ export const kvModel: Model<KvOperation, KvState> = {
         return observed.values.has(operation.value) ? operation.value : UNSEEN;
       },
       finds: (operation) => finds(operation, observed),
-      // A get counts as read-only, although it changes the model's state when it reveals an unknown revision. The
-      // search detects that case by comparing the states before and after the get.
+      // A get is reported as read-only, although it changes the model's state if it reveals an unknown revision. This
+      // is safe because the search takes its shortcut for read-only operations only if the state stays the same.
       isLook: (operation) =>
         operation.op === "get" || (operation.op === "delete" && operation.deleted === false),
       describeState: (state) => describeState(state, observed),

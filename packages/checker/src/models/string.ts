@@ -10,8 +10,8 @@ import type { Identity, KeyModel, Model } from "../model.js";
 export type StringState = Prefix | typeof OTHER | typeof ANYTHING;
 
 /**
- * A prefix of `length` characters. The strings that gets returned are kept in a sorted list, and those at the indexes
- * [from, to) start with this prefix.
+ * A string that is a prefix of at least one get's result. The results of all gets are kept in a sorted list. The prefix
+ * is the first `length` characters of the results at the indexes [from, to).
  */
 interface Prefix {
   readonly from: number;
@@ -142,10 +142,10 @@ class ObservedStrings {
 }
 
 /**
- * Identifies the appends that the search can prune when they lead to the state `OTHER`. In that state every get is
- * impossible until a put or delete resets the value. A completed append is therefore pruned if a get must follow it
- * before any put or delete. An append with an unknown outcome is always pruned, because the search is free to leave it
- * out.
+ * Identifies the appends that the search need not try if they would lead to the state `OTHER`. No get's result starts
+ * with such a value, so no get can succeed until a put or delete resets the value. There are two cases:
+ * - A completed append is a dead end if a get must follow it with no put or delete in between.
+ * - An append with an unknown outcome is never needed, because the search may assume that it did not happen.
  */
 class DeadEnds {
   /** The gets' call positions in order. `#firstReturns[i]` is the earliest return among the gets from `i` on. */

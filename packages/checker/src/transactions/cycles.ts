@@ -68,9 +68,9 @@ function shortestCycle(
   const rest = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
   const starts = [...component].filter((node) => node < graph.transactions).sort((a, b) => a - b);
   for (const start of starts) {
-    // The search stops at a cycle of two edges, since none is shorter. When the budget runs out, the best cycle so far
-    // is used. A search for a cycle with exactly one `rw` edge (G-single) may run out without finding any. The
-    // component is then reported under the next class, G2-item, which allows any number of `rw` edges.
+    // No cycle has fewer than two edges, so a cycle of two ends the search. The search also ends when the budget runs
+    // out, provided that it has found a cycle. A search for G-single (`isSingle`) gives up even without a cycle,
+    // because the next class, G2-item, allows any number of `rw` edges and will report the component.
     if (best !== null && best.length <= 2) break;
     if (budget.left <= 0 && (best !== null || isSingle)) break;
     const firsts = graph

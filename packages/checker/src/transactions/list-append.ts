@@ -164,7 +164,11 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
   if (last !== null) graph.addAll([last], unread, "ww", key);
 }
 
-/** Adds the `realtime` edges. They pass through a chain of auxiliary nodes, which keeps their number linear. */
+/**
+ * Adds the `realtime` edges. A direct edge for each pair of transactions would take quadratic space. Instead, each
+ * return gets an auxiliary node, these nodes are chained in time order, and each call links to the latest one before
+ * it.
+ */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
   const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;

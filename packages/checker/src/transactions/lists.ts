@@ -31,7 +31,10 @@ export interface ListFacts {
   readonly strays: ReadonlySet<ListRead>;
 }
 
-/** Groups appends and reads (from `readsOf`) by list. @throws {HistoryError} an element was appended twice. */
+/**
+ * Groups the appends and the reads by list. `reads[i]` holds the reads of transaction `i`.
+ * @throws {HistoryError} an element was appended twice.
+ */
 export function collectLists(
   transactions: readonly Transaction[],
   reads: readonly (readonly ListRead[])[],

@@ -56,9 +56,9 @@ export class Logins {
   }
 
   /**
-   * Resolves with the error if the cluster rejects the password, and never throws. A null result does not guarantee a
-   * login, because authentication may be off or the node may be unable to check. If a later request is rejected for
-   * lack of a login, this method is called again.
+   * Logs in on a connection, and never throws. Resolves with the error if the cluster rejects the password, and with
+   * null otherwise. Null does not prove that the login succeeded, because the node may have been unable to check the
+   * password. A later request is then rejected for lack of a login, and this method is called again.
    */
   logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
     const joined = this.#inProgress.get(connection);

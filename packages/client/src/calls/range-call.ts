@@ -36,10 +36,9 @@ export class RangeCall implements Call {
   }
 
   /**
-   * A linearizable read of the latest revision (`revision` is 0) takes the "range" route, which shares such reads
-   * between the leader and a follower. A read at a fixed revision, such as a later page of a range, takes the
-   * "linearizable" route, which prefers the leader. Only the leader can protect that revision from compaction between
-   * pages.
+   * Only the leader can protect a revision from compaction between two pages. A read at a fixed revision, such as a
+   * later page, therefore takes the "linearizable" route, which prefers the leader. A read of the latest revision
+   * (`revision` is 0) takes the "range" route, which spreads the load over the leader and a follower.
    */
   get route(): Route {
     const { linearizable, revision } = this.#page;

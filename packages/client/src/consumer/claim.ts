@@ -21,9 +21,9 @@ const UNCLAIMED_MS = 30_000;
 const DELAY_CODES = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
 /**
- * The lease with which one copy of a consumer shows the other copies that it is active. The lease id is stored in the
- * position, so a consumer needs no extra key or permission. The lease only avoids duplicate work; the position alone
- * ensures that each record takes effect once (C12).
+ * Several copies of a consumer may run at once, and the active copy holds this lease so that the others stand by. The
+ * lease id is stored with the consumer's position in the stream, so the lease needs no extra key or permission. The
+ * lease only avoids duplicate work. The stored position alone ensures that each record takes effect once (C12).
  */
 export class Claim {
   readonly #client: RecipeClient;

@@ -192,7 +192,8 @@ export class Consumer {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
     if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
-    // The error does not say which record caused it, so each failure shrinks the batch, until one record is left.
+    // A commit that is rejected or keeps conflicting (`isLost`) does not reveal which record is at fault. The batch is
+    // therefore made smaller until that record is committed alone.
     if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
     else if (isLost && this.#config.plan.follow)
       this.#outageWarning.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));

@@ -58,9 +58,9 @@ export class PositionKey {
   }
 
   /**
-   * Makes the stored position valid for the current stream, and returns the position and the stream. Returns null if
-   * the stream is missing, or if it is empty and ends before the position. In both cases the old position is kept,
-   * because an import may be about to restore the records.
+   * Reads the stored position, adjusts it if the stream has been replaced, and returns it with the stream. Returns null
+   * if the stream is missing, or if it is empty and ends before the position. An import may then be about to restore
+   * the records, so the stored position is left unchanged.
    * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
@@ -121,9 +121,9 @@ export class PositionKey {
     if (knowsRecord && stream.next < stored.next)
       return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
-    // The record before the position has been trimmed, so there is no way to check that this is the same stream. Both
-    // restarting and keeping the position are safe: the stream now starts at or after the position, so neither skips a
-    // record.
+    // The record before the position would show whether this is the same stream, but it has been trimmed. The stream
+    // thus starts at or after the position, so no record is skipped, whether the consumer restarts or keeps its
+    // position.
     if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
     if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#restart(stream, stored, record.timestampMs);
@@ -135,18 +135,17 @@ export class PositionKey {
     const { digest, isOriginal, kv, timestampMs } = stored;
     if (digest !== null && digestOf(record) !== digest) return false;
     if (record.timestampMs === timestampMs) return true;
-    // The timestamps differ, so this is the same record only if an import changed its timestamp. No import can have
-    // done so in these two cases:
-    // - A consumer wrote the position (`isOriginal`). An import would have overwritten the position with a copy.
-    // - The record's timestamp is later than the position's. An import may lower timestamps, but never raises them.
+    // The timestamps differ, so this is the same record only if an import changed its timestamp. An import is ruled out
+    // if a consumer wrote the position (`isOriginal`), because an import would have replaced the position too. It is
+    // also ruled out if the record's timestamp is the later of the two, because an import only ever lowers timestamps.
     if (isOriginal || isLater(record.timestampMs, stored)) return false;
     return digest !== null || this.#isImported(kv);
   }
 
   /**
-   * Guesses whether a position was imported, for positions that have no digest because release 0.2.0 wrote them. An
-   * import either creates the key, so that `kv.version` is 1, or overwrites the key with the same value. A 0.2.0
-   * consumer never writes the same value twice.
+   * Guesses whether a position came from an import. This is needed for positions from release 0.2.0, which have no
+   * digest. An import either creates the key (`kv.version` is 1) or overwrites it with the same value. A consumer never
+   * writes the same value twice, so an equal value at an earlier revision indicates an import.
    */
   async #isImported(kv: KeyValue): Promise<boolean> {
     if (kv.version === 1) return true;
@@ -162,8 +161,8 @@ export class PositionKey {
   }
 
   /**
-   * Returns the position of the stream's first record. It warns that records may be handled again, unless `timestampMs`
-   * is later than the stored position's timestamp, which proves that the stream is a new one.
+   * Returns the position of the stream's first record. A `timestampMs` later than the stored position's proves that the
+   * stream is a new one. Without that proof the records may have been handled before, so a warning is emitted.
    */
   #restart(stream: StreamInfo, stored: StoredPosition, timestampMs: number): Position {
     if (!isLater(timestampMs, stored)) {

@@ -55,8 +55,8 @@ export function isSame(one: Position, other: Position): boolean {
 }
 
 /**
- * Returns compares that succeed while the key holds this position, that is, while its value starts with
- * `headOf(position)`. The worker field is ignored, so that a slow handler can still commit after another copy of the
+ * Returns compares that succeed while the key still holds this position. The two bounds test that the value starts with
+ * `headOf(position)`. That prefix excludes the worker, so a slow handler can still commit after another copy of the
  * consumer has taken over.
  */
 export function stillAt(key: Uint8Array, position: Position): Compare[] {

@@ -33,7 +33,7 @@ interface Leniency {
 /** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
-  /** All accepted option names. The value is true if the option belongs to this call and must be a boolean. */
+  /** Maps each accepted option name to whether its value is checked to be a boolean. */
   readonly #passing: ReadonlyMap<string, boolean>;
   /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
   readonly #ownFields = new Set<string>();

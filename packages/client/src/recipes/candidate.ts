@@ -63,8 +63,8 @@ class Candidate {
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
   async tryNow(): Promise<QueueEntry | null> {
-    // Read the queue before joining it. If this candidate joined a busy queue only to leave again, its entry could
-    // briefly outlast the holder's, and another client's `tryNow` would fail although the lock was free.
+    // Join the queue only if it is empty. An entry that was added just to test the lock would become the head of the
+    // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
     const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
     if (entries.length > 0) return null;
     const entry = await this.#enqueue();

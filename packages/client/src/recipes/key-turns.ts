@@ -16,9 +16,9 @@ export interface Turn {
 }
 
 /**
- * The number of waiters that `inviteBehind` invites at one key. Each invited waiter that writes nothing invites as many
- * again, so a queue of such transactions drains quickly. The number is small because an invited waiter that does need
- * to write has run in vain.
+ * The number of waiters per key that `inviteBehind` lets run before their turn. The number is small because an early
+ * run is wasted if the transaction turns out to write. A queue of transactions that write nothing still drains quickly,
+ * because each of them invites further waiters.
  */
 const INVITED_PER_KEY = 2;
 
@@ -75,10 +75,10 @@ export class KeyTurns {
   }
 
   /**
-   * Invites waiters to run early at each key that `turn` was expected to write but did not. For example, if a
-   * transaction finds an item sold out and writes nothing, the transactions behind it will probably write nothing
+   * Lets some waiters run before their turn, at each key that `turn` queued to write but did not write. For example, if
+   * a transaction finds an item sold out and writes nothing, the transactions behind it will probably write nothing
    * either, so they need not run one at a time.
-   * @param used the keys that the last run of `turn`'s transaction used, in the format of `Turn.keys`.
+   * @param used the keys that the transaction accessed in its last run, in the format of `Turn.keys`.
    */
   inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
     for (const [name, isWriter] of turn.keys) {

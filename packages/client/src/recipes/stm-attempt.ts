@@ -44,7 +44,7 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 /** An internal body, which may use all of `Attempt` and not only `Stm`. */
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
-/** If the revision of a transaction's reads is compacted, a read moves to a newer revision at most this many times. */
+/** The number of times that a read may be retried at a newer revision because its revision was compacted. */
 const RENEWALS_MAX = 3;
 
 /** One run of a transaction's body. */
@@ -187,7 +187,8 @@ export class Attempt implements Stm {
       const { revision } = await snapshot;
       try {
         const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
-        // A concurrent read has advanced the snapshot without checking this key, so the key must be read again.
+        // A concurrent read has moved the snapshot to a newer revision. This key may have changed since, so read it
+        // again.
         if (snapshot !== this.#snapshot) continue;
         this.#reads.set(name, kv);
         return kv;

@@ -17,7 +17,7 @@ import type { AttemptBody } from "./stm-attempt.js";
 const READ_MS_MIN = 100;
 /** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
-/** A transaction whose body is overdue loses its turn. A body may always run for this long before it is overdue. */
+/** A body that runs for too long is overdue and loses its turn. This is the minimum time that a body is allowed. */
 const TURN_MS_MIN = 100;
 /** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
@@ -153,8 +153,9 @@ class RetryLoop {
   async #commit(attempt: Attempt): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     const turn = this.#turn;
-    // A transaction may be invited to run before its turn, in case it has nothing to write. Such a run must not update
-    // a key at which it is still waiting, or the transaction ahead of it would get a conflict.
+    // A waiting transaction may be invited to run before its turn, in the hope that it writes nothing. If the run does
+    // update a key that the transaction is still waiting for, it is discarded. Committing it would cause a conflict for
+    // the transaction whose turn it is.
     const isEarly = turn !== null && turn.blockedIn > 0;
     if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
     // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
@@ -166,8 +167,8 @@ class RetryLoop {
 
   /** Backs off and waits for the turn. @throws {RaftKvError} TIMEOUT if there is no time for another run. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    // An invited run starts before its turn, so if it fails, the cause is this client's own transactions. Backoff is
-    // meant for conflicts with other clients, so an invited transaction skips it and just resumes waiting.
+    // Backoff is meant for conflicts with other clients. A run that was invited to start before its turn has instead
+    // lost to this client's own transactions, so it skips the backoff and goes back to waiting for its turn.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
     else await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);

@@ -31,8 +31,10 @@ export class Chain {
 
   /**
    * Records that a batch has settled, and returns the batches that the session may now report to the cluster as
-   * answered. The cluster assumes that a predecessor that was reported as answered has succeeded. Reporting a failed
-   * batch would thus let its successors in flight be applied, so it is held back until all batches have settled.
+   * answered.
+   *
+   * The cluster treats a batch that is reported as answered as a success, and would apply its successors. A failed
+   * batch is therefore not reported until all other batches have settled.
    */
   ended(request: PendingRequest, failure: RaftKvError | null): readonly PendingRequest[] {
     this.#open -= 1;

@@ -144,9 +144,9 @@ export class Dispatcher implements SessionTransport {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
-      // A read gets a new id, because the retry may reach the same node, which would then answer both copies. If the
-      // copies shared an id, a resent watch could mistake the first copy's reply for its own. The watch would then
-      // assume the wrong start revision and miss events (F6).
+      // A read gets a new id, because the retry may go to the same node, which would then answer it twice. With the old
+      // id, a resent watch could accept the reply to its first attempt, assume the wrong start revision, and miss
+      // events (F6).
       if (!request.call.isWrite) request.id = 0;
       this.#resend(request);
     }
@@ -255,9 +255,9 @@ export class Dispatcher implements SessionTransport {
   #awaitPredecessor(request: PendingRequest): void {
     const { after, chain } = request;
     if (chain !== null && chain.failure !== null) {
-      // An earlier batch has failed, so this batch fails too. If the earlier batch's outcome is unknown, that batch may
-      // still be applied, and so may an unanswered copy of this batch. In that case this batch's outcome is unknown
-      // too.
+      // An earlier batch has failed, so this batch fails too. Its outcome is unknown if it can still be applied, which
+      // requires two things: the earlier batch may have been applied after all, and this batch was sent once before
+      // without a reply.
       const isUnknown = request.hasLostReply && !chain.failure.outcomeKnown;
       const error = brokenError(chain.failure);
       this.#fail(request, isUnknown ? unknownOutcome("an earlier batch failed", error) : error);

@@ -7,9 +7,9 @@ import type { Session } from "./session.js";
 import { Timed } from "./timeouts.js";
 
 /**
- * The deadline that is sent to a node is earlier than the caller's, by 10% of the remaining time but at most by this
- * margin. A node that runs out of time replies OVERLOADED, which proves that nothing was applied. The margin lets that
- * reply arrive before the caller's timeout. Without the reply, the outcome would be unknown (C1).
+ * A node that runs out of time replies OVERLOADED, which proves that the request was not applied. If the caller timed
+ * out before that reply arrived, the outcome would be unknown (C1). The node is therefore given an earlier deadline
+ * than the caller's. The difference is 10% of the remaining time, up to this maximum.
  */
 const REPLY_MARGIN_MS = 100;
 

@@ -45,16 +45,16 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
   switch (reply.code) {
     case "NOT_LEADER":
     case "UNAVAILABLE":
-      // These errors reroute the request. Any node qualifies for a serializable read (`mayBeStale`), so rerouting
-      // resends it at once, and it would spin while no node can serve it. After REROUTES_MAX tries it backs off.
+      // These errors send the request to another node. A serializable read (`mayBeStale`) can go to any node, so it is
+      // resent without waiting. It backs off after REROUTES_MAX tries, or it would spin while every node rejects it.
       return state.mayBeStale === true && state.refusals >= REROUTES_MAX
         ? later(reply, state)
         : { kind: "reroute" };
     case "OUTCOME_UNKNOWN":
       // A revision in the reply means that the write was applied, but its result was too large to be stored.
       if (isWrite && (!inSession || reply.revision !== null)) return { kind: "give up" };
-      // The node reports this when the request's deadline passes there. The node is still usable, so retry later
-      // instead of rerouting.
+      // The node reports this error when the request's deadline passes. That is no fault of the node, so the request is
+      // retried later and not rerouted.
       return later(reply, state);
     case "OUT_OF_ORDER":
     case "PREDECESSOR_FAILED":

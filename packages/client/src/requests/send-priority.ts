@@ -24,8 +24,8 @@ export class SendPriority {
   #rankOf(request: PendingRequest): number {
     if (!request.call.isWrite) return 0;
     if (isSmall(request)) return this.#bulkGoesFirst ? 4 : 1;
-    // A request with an id is a retry, and ranks higher, because a retried batch must go before its appender's unsent
-    // batches.
+    // Only a request that was sent before has an id. It goes first, so that a retried batch stays ahead of the unsent
+    // batches of the same appender.
     return request.id === 0 ? 3 : 2;
   }
 }

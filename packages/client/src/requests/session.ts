@@ -116,9 +116,8 @@ export class SessionKeeper {
   }
 
   /**
-   * Returns the session for new writes. Returns null if there is no session, or if it may have expired, as after a long
-   * stall. Such a session is avoided because it cannot deduplicate: if a write's reply were lost, a retry could not
-   * find out whether the write had been applied, and would fail with OUTCOME_UNKNOWN (C1).
+   * Returns the session for new writes, or null if there is none or it may have expired, as after a long stall. An
+   * expired session cannot deduplicate, so a write whose reply was lost would fail with OUTCOME_UNKNOWN (C1).
    */
   currentAt(now: number): Session | null {
     return this.#current === null || this.#current.mayHaveExpired(now) ? null : this.#current;

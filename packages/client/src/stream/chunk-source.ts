@@ -76,9 +76,10 @@ export class ChunkSource {
 
   /**
    * Yields the chunks that start at sequence numbers in [from, to), in the plan's order. Each page is read at the
-   * latest revision, so compaction cannot interrupt a long read. The stream may therefore have changed since `view`:
-   * chunks that were trimmed meanwhile are missing, and the iteration stops if a page comes from a lagging node or a
-   * recreated stream.
+   * latest revision, so that compaction cannot interrupt a long read.
+   *
+   * The stream may have changed since `view` was fetched. Chunks that were trimmed meanwhile are left out. The
+   * iteration stops early if a page comes from a lagging node or from a recreated stream.
    */
   async *pages(view: View, from: number, to: number): AsyncGenerator<readonly KeyValue[], void, undefined> {
     if (from >= to) return;

@@ -17,8 +17,8 @@ export async function* backwardPages(
     if (to <= from) return;
     for await (const chunks of source.pages(view, view.chunk, to)) {
       const page: StreamRecord[] = [];
-      // `to` can simply drop by the number of records, because a page has no gaps. Trimming removes only the oldest
-      // chunks.
+      // The records of a page are consecutive, because trimming removes only the oldest chunks. Subtracting their
+      // number from `to` therefore gives the sequence number of the oldest record in the page.
       for (const kv of chunks)
         for (const record of recordsOf(seqOf(kv), kv.value).reverse())
           if (record.seq >= from && record.seq < to) page.push(record);

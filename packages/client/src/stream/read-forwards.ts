@@ -20,10 +20,11 @@ const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
 
 /**
- * Reads a stream by sequence number up to its tail. The records are stored in chunks, one key per append. With
- * `follow`, the reader then watches those keys from the revision at which it saw the tail. If a chunk does not start at
- * the expected sequence number, the reader fetches the stream's state again and resumes at the next unread record, so
- * no record is skipped or repeated (C11).
+ * Reads a stream from a given position up to its tail. The records are stored in chunks, one key per append. With
+ * `follow`, the reader goes on to watch for new chunks, starting at the revision at which it saw the tail.
+ *
+ * Each chunk must start where the previous one ended. If one does not, the reader fetches the stream's state again and
+ * resumes at the next unread record, so no record is skipped or repeated (C11).
  */
 export class ForwardReader {
   readonly #source: ChunkSource;

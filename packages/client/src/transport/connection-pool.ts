@@ -229,8 +229,9 @@ export class ConnectionPool {
   }
 
   /**
-   * A node that rejects a request gets no requests until `askAgainAt`. This method ends the pauses that are over. Only
-   * the timer in `#wakeUp` calls it, so that the waiting requests are always woken when a pause ends.
+   * A node that rejects a request is paused until its `askAgainAt` time. This method ends the pauses that are over. It
+   * must be called only by the timer in `#wakeUp`, because that timer also wakes the requests that are waiting for a
+   * node.
    */
   #endPauses(): void {
     const now = performance.now();

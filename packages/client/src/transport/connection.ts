@@ -64,7 +64,7 @@ export class Connection {
   #congested = false;
   /** The requests of the frame that is being built. */
   #frame: WireRequest[] = [];
-  /** The session of the pending frame, or null for none. It is undefined while the frame holds only reads. */
+  /** The session of `#frame`, or null for none. It is undefined while no request in the frame has determined it. */
   #frameSession: Session | null | undefined;
   #frameWeight = 0;
   #frameBytes = 0;

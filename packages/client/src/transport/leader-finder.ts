@@ -205,10 +205,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   /**
-   * Reconnects to a node that had no cluster id at the handshake, because its cluster had not formed yet. Only the
-   * handshake carries the id, and without the id the client would accept any later cluster at these addresses. The
-   * reconnect is skipped while a write that cannot be retried is in flight, since its outcome would become unknown
-   * (C1).
+   * Reconnects to a node in order to learn the id of its cluster, which had not formed yet at the first handshake. Only
+   * the handshake carries the id. Without the id, the client could not notice if another cluster took over these
+   * addresses.
+   *
+   * The connection is kept if it carries a write that cannot be retried, whose outcome would become unknown (C1).
    */
   #reconnect(connection: Connection): void {
     if (connection.inFlight.values().some((request) => !request.isRepeatable)) return;
@@ -232,8 +233,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
     }
     for (const connection of this.#pool.all) {
       if (connection === leader || connection === source || !connection.isOpen) continue;
-      // A client with a single endpoint (`home`) keeps reading from that node. The exception is when that node was the
-      // old leader (`before`), because it may be frozen.
+      // The other nodes may have missed the leader change, so their requests are moved. The caller's only endpoint
+      // (`home`) is exempt and keeps serving reads, unless it was the old leader (`before`), which may be frozen.
       if (connection.address === this.#pool.home && connection !== before) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);

@@ -6,8 +6,9 @@ import { callListener } from "../watch/listener.js";
 import type { Settings } from "../options/options.js";
 
 /**
- * Handles endpoints that belong to other clusters (R25). A mix of clusters means that the endpoint list is wrong. If
- * all endpoints belong to another cluster, ours was restored or recreated, and pending requests will never be answered.
+ * Handles endpoints that belong to a cluster other than the client's (R25). If only some endpoints do, the endpoint
+ * list is wrong. If all of them do, the client's cluster was restored or recreated, and pending requests will never be
+ * answered.
  */
 export class OtherClusters {
   readonly #pool: ConnectionPool;
