@@ -1,8 +1,8 @@
 import { InvalidFsmSyncModeError } from "./bytes/errors.js";
 
 /**
- * Whether each batch of Raft log entries is synced to the store. In both modes, durability comes from the log and the
- * checkpoint. Direct writes have no log, so they are always synced (S6).
+ * Whether the store calls fsync after it has applied a batch of Raft log entries. In both modes, durability comes from
+ * the log and the checkpoint. `applyMutations` writes without a log, so it always syncs (S6).
  */
 export type FsmSyncMode = "sync" | "nosync";
 

@@ -58,7 +58,7 @@ export class Attempt implements Stm {
   #snapshot: Promise<{ readonly revision: number }> | null = null;
   /** The entries that were read. Keys are copied to strings, because the caller may reuse a key's array. */
   readonly #reads = new Map<string, KeyValue | null>();
-  /** Compares that replace the default "unchanged" check of a key, by key name. */
+  /** For each key name, the conditions that the commit checks instead of the default one, that the key is unchanged. */
   readonly #reliedOn = new Map<string, readonly Compare[]>();
   /** The last write of each key. `kv` is null for a deletion. */
   readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
@@ -102,7 +102,7 @@ export class Attempt implements Stm {
     this.#reliedOn.set(this.#nameOf(key), compares);
   }
 
-  /** Maps the prefixed name of every key that was accessed to whether it is written. */
+  /** Returns the accessed keys, with `prefix` in front. A key's value in the map is true if the attempt writes it. */
   keys(prefix: string): Map<string, boolean> {
     const names = [...this.#reads.keys(), ...this.#writes.keys()];
     return new Map(names.map((name) => [prefix + name, this.#writes.has(name)]));

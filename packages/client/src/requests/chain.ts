@@ -22,7 +22,7 @@ export class Chain {
     this.#open += 1;
   }
 
-  /** Returns `own`, a batch's validation error or null. Once one batch is invalid, all later ones get an error. */
+  /** Returns the error that a new batch must fail with: that of an earlier invalid batch, or else its `own`. */
   faultOf(own: RaftKvError | null): RaftKvError | null {
     if (this.#fault !== null) return brokenError(this.#fault);
     this.#fault = own;

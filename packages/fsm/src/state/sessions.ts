@@ -207,7 +207,7 @@ export class Sessions {
    *
    * Two cases are allowed even beyond the limit:
    * - The command needs no new slot. Refusing it would free nothing, and would hold up the client's acknowledgments.
-   * - The session stays within its fair share. A client that never acknowledges then cannot block other clients.
+   * - The session stays within its fair share. This way, a client that never acknowledges cannot block the others.
    */
   #exceedsSpanLimit(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;

@@ -15,8 +15,8 @@ export class MutableKeyRef implements KeyRef {
 }
 
 /**
- * Stores copies of keys contiguously, numbered from 0 in insertion order. Sorting these copies causes far fewer cache
- * misses than sorting the keys inside their changes, which are about twenty times as large.
+ * Stores copies of keys contiguously, numbered from 0 in insertion order. The originals are scattered over records
+ * that are about twenty times as large as a key, so sorting the originals would cause far more cache misses.
  */
 export class KeyList {
   readonly #slabs: Buffer[] = [];
