@@ -386,6 +386,9 @@ importers:
       '@raftkv/node':
         specifier: workspace:*
         version: link:../../packages/node
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
       raft-ts:
         specifier: workspace:*
         version: link:../../packages/raft

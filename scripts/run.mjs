@@ -21,7 +21,11 @@ process.chdir(fileURLToPath(new URL("..", import.meta.url)));
 const TASKS = {
   build: () => 0,
   demo: Object.assign((args) => compiled("packages/cli/dist/demo.js", args), { productOnly: true }),
-  sim: "packages/raft/dist-test/sim/main.js",
+  sim: (args) =>
+    compiled(
+      args.includes("--whole") ? "tests/jepsen-lite/dist/sim/main.js" : "packages/raft/dist-test/sim/main.js",
+      args,
+    ),
   jepsen: "tests/jepsen-lite/dist/jepsen.js",
   "power-loss": (args) =>
     args[0] === "disk"

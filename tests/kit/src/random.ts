@@ -17,6 +17,18 @@ export class Random {
     return this.#state;
   }
 
+  /** A number in [0, 1). */
+  fraction(): number {
+    return this.next() / 2 ** 32;
+  }
+
+  /** A number in [from, to], in which each doubling is about equally likely. It needs no logarithm, whose last digit may vary. */
+  magnitude(from: number, to: number): number {
+    const doublings = Math.max(1, 32 - Math.clz32(Math.ceil(to / from) - 1));
+    const low = from * (1 << this.below(doublings));
+    return low + this.fraction() * (Math.min(2 * low, to) - low);
+  }
+
   /** A whole number in [0, end). */
   below(end: number): number {
     return Math.floor((this.next() / 2 ** 32) * end);
@@ -36,6 +48,11 @@ export class Random {
     const found = items[this.below(items.length)];
     if (found === undefined) throw new RangeError("nothing to pick from");
     return found;
+  }
+
+  shuffled<T>(items: readonly T[]): T[] {
+    const left = [...items];
+    return items.map(() => left.splice(this.below(left.length), 1)[0] as T);
   }
 
   /** Returns an independent stream, so that draws in one part of a test do not shift those in another. */

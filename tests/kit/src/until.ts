@@ -1,4 +1,6 @@
 import { delay } from "raft-ts/timers";
+import { wait } from "./sim/modules/timers.js";
+import { runningWorld } from "./sim/system/world.js";
 import { PATIENCE_MS } from "./timings.js";
 
 /** A poll can cost more than the pause after it, so the pauses grow during a long wait. */
@@ -8,7 +10,7 @@ const PAUSE_GROWTH = 1.1;
 
 /** Tests fake `performance.now` and `process.hrtime`, so the real clock is captured before any test runs. */
 const realTime = process.hrtime.bigint.bind(process.hrtime);
-const nowMs = (): number => Number(realTime() / 1_000_000n);
+const nowMs = (): number => runningWorld()?.nowMs ?? Number(realTime() / 1_000_000n);
 
 /** These options are for long runs and measurements. Tests use the defaults. */
 export interface Patience {
@@ -18,7 +20,8 @@ export interface Patience {
 
 /**
  * Polls `look` until it returns something other than `null` or `false`, and returns that value. An error from `look`
- * means "not yet", unless it is a failed assertion. Fake timers do not affect the wait.
+ * means "not yet", unless it is a failed assertion. Fake timers do not affect the wait. Inside a simulation, the
+ * wait takes virtual time.
  * @throws {Error} the wait timed out. The message includes `what` and the last error from `look`.
  */
 export async function until<T extends boolean | number | bigint | string | object>(
@@ -37,7 +40,7 @@ export async function until<T extends boolean | number | bigint | string | objec
       cause = error;
     }
     if (nowMs() > deadlineMs) break;
-    await delay(everyMs ?? Math.round(pauseMs));
+    await (runningWorld() === null ? delay : wait)(everyMs ?? Math.round(pauseMs));
   }
   const message = `not within ${limitMs} ms: ${what}`;
   throw cause instanceof Error ? new Error(`${message} (${cause.message})`, { cause }) : new Error(message);

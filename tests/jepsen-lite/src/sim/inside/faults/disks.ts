@@ -1,0 +1,69 @@
+import { Directory, File, LevelRecords, ROOMY_BYTES } from "@raftkv/kit/sim";
+import type { Machine } from "@raftkv/kit/sim";
+import { drawMs, last, tell, victim, victims } from "./fault.js";
+import type { Fault, Scene } from "./fault.js";
+
+const KIB = 1024;
+/** These are the store's files that the node can replace with a snapshot from another member (S12). */
+const STORE_FILE = /\/checkpoint$|\/tables\//;
+
+export const diskStall: Fault = {
+  name: "disk-stall",
+  async strike(scene) {
+    const { cluster } = scene;
+    const [names, ms] = [victims(scene), drawMs(scene)];
+    tell(scene, `the disks of ${names.join(" ")} stand still for ${Math.round(ms)} ms`);
+    for (const name of names) cluster.machine(name).disk.stalledUntilMs = cluster.world.nowMs + ms;
+    await last(scene, ms);
+  },
+};
+
+export const diskFull: Fault = {
+  name: "disk-full",
+  async strike(scene) {
+    const { cluster, operator, random } = scene;
+    const names = victims(scene);
+    const leftBytes = random.pick([0, 20, 600, 900]) * KIB;
+    tell(scene, `the disks of ${names.join(" ")} are full but for ${leftBytes} bytes`);
+    const disks = names.map((name) => cluster.machine(name).disk);
+    for (const disk of disks) disk.capacityBytes = disk.root.size + leftBytes;
+    for (const name of names) operator.mayRunOutOfSpace.add(name);
+    await last(scene, 2 * drawMs(scene));
+    for (const disk of disks) disk.capacityBytes = ROOMY_BYTES;
+  },
+};
+
+/** Damages the store of one member in a run, so that another member always has the data. */
+export const flip: Fault = {
+  name: "flip",
+  async strike(scene) {
+    const { cluster, operator, random } = scene;
+    const name = (operator.damaged ??= victim(scene));
+    if (!cluster.machines.has(name)) return;
+    const isDown = random.chance(0.5);
+    if (isDown) cluster.kill(name);
+    const place = flipBit(scene, cluster.machine(name));
+    tell(scene, `${isDown ? `${name} is killed, and ` : ""}a bit flips in ${place ?? "no file"} of ${name}`);
+    await last(scene);
+    if (isDown) operator.revive(name);
+  },
+};
+
+function flipBit({ random }: Scene, { disk }: Machine): string | null {
+  const paths = disk.paths().filter((path) => {
+    const inode = disk.get(path);
+    return inode instanceof File
+      ? STORE_FILE.test(path) && inode.size > 0
+      : (inode.attachment?.size ?? 0) > 0;
+  });
+  if (paths.length === 0) return null;
+  const path = random.pick(paths);
+  const inode = disk.get(path);
+  if (inode instanceof File) inode.flip(random.below(inode.size), random.below(8));
+  if (inode instanceof Directory && inode.attachment instanceof LevelRecords) {
+    const [, value] = random.pick(inode.attachment.records);
+    const at = random.below(value.length);
+    value[at] = (value[at] as number) ^ (1 << random.below(8));
+  }
+  return path;
+}

@@ -1,0 +1,121 @@
+import { RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import type { Random } from "@raftkv/kit";
+import { pause } from "@raftkv/kit/sim";
+import type { Line, SimulatedCluster } from "@raftkv/kit/sim";
+import { drawMachine } from "./plan.js";
+import type { Plan } from "./plan.js";
+
+const ELECTED = /^info: leader in term (\d+),/;
+const RESTART_MS = 500;
+/** A change of members must succeed within this time, which is far longer than the faults last. */
+const CHANGE = { limitMs: 120_000, everyMs: 300 };
+
+/** Does what a person and a service manager do for a cluster: restarts nodes, changes members and reads the logs. */
+export class Operator {
+  /** The member that was elected in the highest term. */
+  leader: string | null = null;
+  /** The one member whose store may get flipped bits. */
+  damaged: string | null = null;
+  readonly mayRunOutOfSpace = new Set<string>();
+  readonly #cluster: SimulatedCluster;
+  readonly #plan: Plan;
+  readonly #random: Random;
+  readonly #leaders = new Map<number, string>();
+  readonly #leaving = new Set<string>();
+  #term = 0;
+  #count: number;
+  #isChanging = false;
+
+  constructor(cluster: SimulatedCluster, plan: Plan, random: Random) {
+    this.#cluster = cluster;
+    this.#plan = plan;
+    this.#random = random;
+    this.#count = cluster.names.length;
+    cluster.onFailed = (name, error) => this.#failed(name, error);
+  }
+
+  read({ source, text }: Line): void {
+    const { world } = this.#cluster;
+    if (text.startsWith("fatal") && !this.#isExcused(source, text))
+      world.fail(new Error(`${source}: ${text}`));
+    const term = Number(ELECTED.exec(text)?.[1] ?? 0);
+    if (term === 0) return;
+    const other = this.#leaders.get(term) ?? source;
+    if (other !== source) world.fail(new Error(`${other} and ${source} both lead in term ${term}`));
+    this.#leaders.set(term, source);
+    if (term > this.#term) [this.#term, this.leader] = [term, source];
+  }
+
+  /** Starts a member unless it runs or has been removed. */
+  revive(name: string): void {
+    if (this.#cluster.machines.get(name)?.process === null) this.#cluster.launch(name);
+  }
+
+  /** Runs a change of members, unless another one is in progress. */
+  async change(act: () => Promise<void>): Promise<void> {
+    if (this.#isChanging) return;
+    this.#isChanging = true;
+    await act();
+    this.#isChanging = false;
+  }
+
+  async add(witness: boolean): Promise<void> {
+    const cluster = this.#cluster;
+    const name = `n${(this.#count += 1)}`;
+    const initialCluster = cluster.names.map((other) => `${other}=${cluster.peer(other)}`).join(",");
+    drawMachine(cluster.plan(name, { join: true, witness, initialCluster }), this.#random, this.#plan);
+    if (this.#random.chance(0.5)) this.revive(name);
+    await this.#insist(`${name} is added`, async ({ members }) => {
+      await members.add(name, { peer: cluster.peer(name), witness });
+      return true;
+    });
+    this.revive(name);
+    await this.#insist(`${name} gets its vote`, async ({ members }) =>
+      (await members.list()).some((member) => member.name === name && member.role !== "learner"),
+    );
+  }
+
+  async remove(name: string): Promise<void> {
+    const cluster = this.#cluster;
+    this.#leaving.add(name);
+    await this.#insist(`${name} is removed`, async ({ members }) => {
+      if ((await members.list()).some((member) => member.name === name)) await members.remove(name);
+      return true;
+    });
+    // A removed node that still runs, and may not know of its removal, must do no harm.
+    await pause(this.#random.magnitude(1, 2_000));
+    cluster.kill(name);
+    cluster.machines.delete(name);
+  }
+
+  async #insist(what: string, act: (client: Client) => Promise<boolean>): Promise<void> {
+    const look = async (): Promise<boolean> => {
+      const client = await this.#cluster.connect({ timeoutMs: 3_000, sessions: false });
+      try {
+        return await act(client);
+      } catch (error) {
+        if (!(error instanceof RaftKvError)) this.#cluster.world.fail(error);
+        throw error;
+      } finally {
+        await client.close();
+      }
+    };
+    await until(what, look, CHANGE);
+  }
+
+  #isExcused(name: string, text: string): boolean {
+    return this.mayRunOutOfSpace.has(name) && /ENOSPC|No space left/i.test(text);
+  }
+
+  #failed(name: string, error: unknown): void {
+    const { driver, world } = this.#cluster;
+    const { code, message, stack } = error as NodeJS.ErrnoException;
+    world.tell(name, `the process ends with ${code}: ${message}`);
+    if (code === "REMOVED" && this.#leaving.has(name)) return;
+    if (!this.#isExcused(name, `${code} ${message}`))
+      return world.fail(new Error(`${name} has failed: ${stack}`));
+    driver.post(() => void pause(RESTART_MS).then(() => this.revive(name)));
+  }
+}

@@ -1,0 +1,101 @@
+// Draws everything about a run that is fixed before it starts. Each seed leaves out many workloads and faults, so that
+// the remaining ones meet each other often (swarm testing).
+import type { Random } from "@raftkv/kit";
+import type { Machine, SimulatedClusterOptions, World } from "@raftkv/kit/sim";
+import type { Overrides } from "../outcome.js";
+import { FAULTS } from "./faults/all.js";
+import type { Fault } from "./faults/fault.js";
+import { WORKLOADS } from "./workloads/all.js";
+import type { Workload } from "./workloads/workload.js";
+
+const KIB = 1024;
+/** The checkers of leases and of ages allow for a drift of one percent. */
+const DRIFT_MAX = 0.004;
+
+export interface Plan {
+  readonly cluster: Required<SimulatedClusterOptions>;
+  readonly electionTimeoutMs: number;
+  readonly workloads: readonly Workload[];
+  /** The longest pause of a client between two operations. */
+  readonly pauseMs: number;
+  readonly faults: readonly Fault[];
+  /** The number of faults that can be in effect at once. */
+  readonly nemeses: number;
+  readonly faultsMs: number;
+}
+
+export function drawPlan(random: Random, overrides: Overrides): Plan {
+  const nodes = random.pick([3, 3, 3, 3, 4, 5]);
+  const tickMs = random.pick([10, 25, 50]);
+  const heartbeatMs = Math.max(tickMs, random.pick([50, 100, 150]));
+  const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
+  const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
+  const workloads = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
+  const faults = random.shuffled(FAULTS).slice(0, random.pick([1, 2, 3, 5, FAULTS.length]));
+  return {
+    cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
+    electionTimeoutMs,
+    workloads: named(WORKLOADS, overrides.workloads) ?? workloads,
+    pauseMs: random.pick([100, 300, 1_000]),
+    faults: named(FAULTS, overrides.faults) ?? faults,
+    nemeses: random.between(1, 3),
+    faultsMs: random.pick([5_000, 10_000, 20_000]),
+  };
+}
+
+function named<T extends { readonly name: string }>(all: readonly T[], names: readonly string[]): T[] | null {
+  const unknown = names.find((name) => name !== "none" && !all.some((one) => one.name === name));
+  if (unknown !== undefined)
+    throw new Error(`"${unknown}" is none of ${all.map(({ name }) => name).join(", ")}`);
+  return names.length === 0 ? null : all.filter(({ name }) => names.includes(name));
+}
+
+/** The thresholds are tiny, so that a few hundred writes cause checkpoints, compaction, recycling and snapshots. */
+function drawSettings(random: Random): Record<string, string | number> {
+  return {
+    fsmSyncMode: random.pick(["nosync", "nosync", "sync"]),
+    walSegmentBytes: random.pick([16, 16, 64]) * KIB,
+    walSpareSegments: random.pick([0, 2, 8]),
+    walMemtableBytes: random.pick([0, 2, 1024]) * KIB,
+    walSealAfterMs: random.pick([5, 100, 1_000]),
+    spaceReserveBytes: 1024 * KIB,
+    spaceCheckMs: 1_000,
+    storeCacheBytes: random.pick([0, 4, 256]) * KIB,
+    storeHeaderBytes: random.pick([0, 4, 1024]) * KIB,
+    batchWaitMs: random.pick([0, 5, 50]),
+    spareWaitMs: random.pick([0, 10, 100]),
+    checkpointEntries: random.pick([20, 100, 100_000]),
+    checkpointIntervalMs: random.pick([500, 3_000, 60_000]),
+    logKeepEntries: random.pick([0, 10, 100, 100_000]),
+    logKeepActiveBytes: random.pick([0, 16, 1024]) * KIB,
+    hashCheckIntervalMs: random.pick([0, 2_000, 10_000]),
+    snapshotBytesPerSecond: random.pick([64, 4096]) * KIB,
+    snapshotIdleMs: random.pick([1_000, 10_000]),
+    maxInflightRequests: random.pick([2, 1_024, 1_024]),
+    watchProgressMs: random.pick([200, 30_000]),
+    requestTimeoutMs: random.pick([1_000, 5_000]),
+    clientSilenceMs: random.pick([3_000, 30_000]),
+  };
+}
+
+export function drawNetwork({ network }: World, random: Random): void {
+  network.latencyMs = random.magnitude(0.05, 10);
+  network.slowPacketChance = random.pick([0, 0.001, 0.02]);
+  network.bytesPerMs = random.pick([1_000, 100_000]);
+  network.windowBytes = random.pick([4, 64, 4096]) * KIB;
+}
+
+export function drawMachine(machine: Machine, random: Random, { electionTimeoutMs }: Plan): void {
+  machine.clockRate = 1 + DRIFT_MAX * (2 * random.fraction() - 1);
+  machine.longCallbackChance = random.pick([0, 0.0005, 0.003]);
+  machine.longCallbackMs = random.pick([10, electionTimeoutMs]);
+  machine.preemptionChance = random.pick([0, 0.001, 0.01]);
+  machine.disk.syncMs = random.magnitude(0.1, 10);
+  machine.disk.slowSyncChance = random.pick([0, 0.002, 0.02]);
+}
+
+/** Ends the faults that are part of the machine, so that the cluster has no excuse for not serving. */
+export function calmMachine(machine: Machine): void {
+  machine.longCallbackChance = 0;
+  machine.disk.slowSyncChance = 0;
+}

@@ -1,0 +1,17 @@
+import type { Operation } from "@raftkv/checker";
+import type { Client } from "@raftkv/client";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import type { Judgement } from "../../../check/judge.js";
+import type { Stage as RealStage } from "../../../run/workloads/workload.js";
+
+export interface Stage extends RealStage {
+  readonly cluster: SimulatedCluster;
+}
+
+/** A workload of jepsen-lite, or one that needs the simulated cluster. */
+export interface Workload {
+  readonly name: string;
+  start(stage: Stage): Promise<void>;
+  finish?(stage: Stage, client: Client): Promise<void>;
+  judge(history: readonly Operation[]): Judgement;
+}

@@ -1,0 +1,110 @@
+// `npm run sim -- --whole`
+import { availableParallelism } from "node:os";
+import { UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
+import type { Mutant, Values } from "@raftkv/kit";
+import { formatLine } from "@raftkv/kit/sim";
+import { build, load } from "./build.js";
+import type { Outcome } from "./outcome.js";
+import { MARKS } from "./patches/marks.js";
+import { MUTANTS } from "./patches/mutants.js";
+import { runSeeds } from "./pool.js";
+
+/** A run of this many seeds fails if it misses a mark. */
+const COVERAGE_SEEDS = 2_000;
+const PROGRESS_MS = 10_000;
+const FAILURES_SHOWN = 3;
+
+const OPTIONS = {
+  whole: option.flag("simulate whole nodes; without this flag, only the Raft core is simulated"),
+  seed: option.integer("run one seed; the last line is its trace", null, 0, 2 ** 32),
+  seeds: option.integer("the number of seeds to run (default 100)", null),
+  seconds: option.integer("run seeds for this long instead", null),
+  from: option.integer("the first seed", 1, 0, 2 ** 32),
+  log: option.flag("with --seed, print the faults and the nodes' log lines"),
+  marks: option.flag("print how many seeds have reached each mark"),
+  traces: option.flag("print the trace of each seed"),
+  workloads: option.list("run these workloads instead of the seed's", []),
+  faults: option.list("cause these faults instead of the seed's, or none", []),
+  mutant: option.text("put in the bug whose description contains this text", null),
+  jobs: option.integer("threads", availableParallelism(), 1, 64),
+};
+
+type Options = Values<typeof OPTIONS>;
+
+function mutantOf({ mutant }: Options): Mutant | null {
+  if (mutant === null) return null;
+  const [found, ...more] = MUTANTS.filter(({ says }) => says.includes(mutant));
+  if (found === undefined || more.length > 0)
+    throw new UsageError(`--mutant "${mutant}" must match exactly one mutant`);
+  return found;
+}
+
+function explain(
+  { failure, plan, seed }: Outcome,
+  { faults, mutant, workloads }: Options,
+  isShort = false,
+): void {
+  if (isShort) return log(`seed ${seed} fails: ${failure?.split("\n")[0]?.slice(0, 200)}`);
+  const again = commandOf("sim", { whole: true, seed, workloads, faults, mutant, log: true });
+  log(`seed ${seed} fails (${plan}): ${failure}\n  again: ${again}`);
+}
+
+async function runOne(seed: number, options: Options): Promise<boolean> {
+  const runSeed = load(await build(mutantOf(options)));
+  const outcome = await runSeed(seed, options, (line) => options.log && log(formatLine(line)));
+  const { callbacks, failure, operations, plan, trace, virtualMs } = outcome;
+  log(
+    `seed ${seed}: ${plan}; ${(virtualMs / 1000).toFixed(1)} s of virtual time, ${callbacks} callbacks, ${operations} operations`,
+  );
+  if (failure !== null) explain(outcome, options);
+  log(`trace ${trace}`);
+  return failure === null;
+}
+
+async function runMany(options: Options): Promise<boolean> {
+  const { faults, from, jobs, seconds, workloads } = options;
+  const total = options.seeds ?? (seconds === null ? 100 : Infinity);
+  const reached = new Map(MARKS.map(({ name }) => [name, 0]));
+  const bundle = await build(mutantOf(options));
+  const beganMs = performance.now();
+  const tookSeconds = (): number => (performance.now() - beganMs) / 1000;
+  const sum = { begun: 0, seeds: 0, failed: 0, virtualMs: 0, operations: 0 };
+  const progress = setInterval(
+    () => console.error(`${sum.seeds} seeds, ${sum.failed} failed`),
+    PROGRESS_MS,
+  ).unref();
+  await runSeeds({
+    bundle,
+    overrides: { faults, workloads },
+    jobs,
+    next: () => (sum.begun < total && tookSeconds() < (seconds ?? Infinity) ? from + sum.begun++ : null),
+    onOutcome(outcome) {
+      sum.seeds += 1;
+      sum.virtualMs += outcome.virtualMs;
+      sum.operations += outcome.operations;
+      for (const name of outcome.marks) reached.set(name, (reached.get(name) ?? 0) + 1);
+      if (options.traces) log(`seed ${outcome.seed} trace ${outcome.trace}`);
+      if (outcome.failure !== null) explain(outcome, options, (sum.failed += 1) > FAILURES_SHOWN);
+    },
+  });
+  clearInterval(progress);
+  const speed = sum.virtualMs / 1000 / tookSeconds() / jobs;
+  log(
+    `${sum.operations} operations in ${Math.round(sum.virtualMs / 1000)} s of virtual time; each thread simulated ${speed.toFixed(0)} s per second`,
+  );
+  if (options.marks) for (const [name, count] of reached) log(`${String(count).padStart(7)}  ${name}`);
+  const isCoverageDue =
+    sum.seeds >= COVERAGE_SEEDS && options.mutant === null && faults.length + workloads.length === 0;
+  const missed = isCoverageDue ? [...reached].filter(([, count]) => count === 0) : [];
+  for (const [name] of missed) log(`no seed has reached the mark "${name}"`);
+  log(`${sum.seeds} seeds, ${sum.seeds - sum.failed} passed, ${sum.failed} failed`);
+  return sum.failed === 0 && missed.length === 0;
+}
+
+process.exitCode = await runProgram({
+  name: "sim",
+  about:
+    "Runs whole nodes and real clients in virtual time under random faults, and judges what the clients saw.",
+  options: OPTIONS,
+  run: (options) => (options.seed === null ? runMany(options) : runOne(options.seed, options)),
+});

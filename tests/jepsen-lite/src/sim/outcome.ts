@@ -1,0 +1,21 @@
+// The types that the runner shares with the code inside the simulation.
+
+export interface Overrides {
+  /** The workloads to run instead of those that the seed draws. Empty leaves the choice to the seed. */
+  readonly workloads: readonly string[];
+  /** Likewise for the faults. "none" runs without any. */
+  readonly faults: readonly string[];
+}
+
+export interface Outcome {
+  readonly seed: number;
+  readonly trace: string;
+  readonly virtualMs: number;
+  readonly callbacks: number;
+  readonly operations: number;
+  /** A one-line description of what the seed has drawn. */
+  readonly plan: string;
+  readonly marks: readonly string[];
+  /** Why the run has failed, or null if it has passed. */
+  readonly failure: string | null;
+}

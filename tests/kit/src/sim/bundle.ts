@@ -1,0 +1,108 @@
+// Bundles the product's sources into one script, in which every import of the outside world is left open.
+import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { rolldown } from "rolldown";
+import type { Plugin } from "rolldown";
+
+export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
+const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
+/** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
+const PER_PROCESS = ["packages/store/src/read/scan-turns.ts"];
+
+/** Changes a source file before it is bundled. Mutants, marks and small thresholds are patches. */
+export interface Patch {
+  /** The path from the root of the checkout. */
+  readonly file: string;
+  /** This text must occur exactly once in the file. */
+  readonly original: string;
+  readonly replacement: string;
+}
+
+/** A script and its source map, in a form that can be sent to a worker thread. */
+export interface Bundle {
+  readonly code: string;
+  readonly map: string;
+}
+
+export interface BundleOptions {
+  /** The source file of a module that is to run inside the simulation beside the product. */
+  readonly guest?: string;
+  readonly patches?: readonly Patch[];
+}
+
+/** Returns a message if the patch does not apply to its file, and otherwise null. */
+export function misfitOf(
+  { file, original }: Patch,
+  code = readFileSync(join(ROOT, file), "utf8"),
+): string | null {
+  const count = code.split(original).length - 1;
+  return count === 1 ? null : `${file} has this text ${count} times instead of once: ${original}`;
+}
+
+export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promise<Bundle> {
+  const source = (path: string): string => JSON.stringify(join(ROOT, path));
+  const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
+    export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
+    export { hashWith } from ${source("packages/node/src/auth/passwords/scrypt.ts")};
+    export { etcdApi } from ${source("packages/etcd/src/api/etcd-api.ts")};
+    export * as client from ${source("packages/client/src/index.ts")};
+    ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
+  const build = await rolldown({
+    input: "\0entry",
+    platform: "node",
+    plugins: [fromSources(entry, patches)],
+    treeshake: { moduleSideEffects: false },
+    transform: { define: { "Math.random": "__simulator.random" } },
+    onLog(level, log, print) {
+      print(level === "warn" && log.code !== "EMPTY_IMPORT_META" ? "error" : level, log);
+    },
+  });
+  const { output } = await build.generate({
+    dir: ROOT,
+    format: "cjs",
+    strict: true,
+    keepNames: true,
+    comments: false,
+    sourcemap: "hidden",
+    sourcemapExcludeSources: true,
+  });
+  await build.close();
+  return { code: output[0].code, map: JSON.stringify(output[0].map) };
+}
+
+function fromSources(entry: string, patches: readonly Patch[]): Plugin {
+  return {
+    name: "from-sources",
+    async resolveId(name, importer) {
+      if (name === "\0entry" || name.startsWith("/")) return name;
+      if (!OURS.test(name) || name.startsWith("@raftkv/kit")) return { id: name, external: true };
+      if (name.startsWith(".")) return join(importer ?? "", "..", name.replace(/\.js$/, ".ts"));
+      return (await this.resolve(name, importer))?.id.replace(/\/dist\/(.*)\.js$/, "/src/$1.ts") ?? null;
+    },
+    load(id) {
+      if (id === "\0entry") return entry;
+      if (!id.endsWith(".ts")) return null;
+      const file = relative(ROOT, id);
+      let code = readFileSync(id, "utf8").replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id)));
+      for (const patch of patches) {
+        if (patch.file !== file) continue;
+        const misfit = misfitOf(patch, code);
+        if (misfit !== null) throw new Error(misfit);
+        code = code.replace(patch.original, () => patch.replacement);
+      }
+      return PER_PROCESS.includes(file) ? perProcess(code) : code;
+    },
+  };
+}
+
+/** Moves a module's body into a function, which each process calls once. The module may export only functions. */
+function perProcess(code: string): string {
+  const names = [...code.matchAll(/^export function (\w+)/gm)].map(([, name]) => name);
+  const bodyAt = code.indexOf("\n", code.lastIndexOf("\nimport ") + 1);
+  const body = code.slice(bodyAt).replaceAll(/^export /gm, "");
+  const exports = names.map(
+    (name) => `export const ${name} = (...values) => __simulator.local(create).${name}(...values);`,
+  );
+  return `${code.slice(0, bodyAt)} function create() {${body} return { ${names.join(", ")} }; }\n${exports.join("\n")}`;
+}

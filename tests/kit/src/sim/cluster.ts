@@ -1,0 +1,223 @@
+import type { Client, ConnectOptions } from "@raftkv/client";
+import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode } from "@raftkv/node";
+import { until } from "../until.js";
+import type { Product } from "./product.js";
+import { Disk } from "./system/disk.js";
+import { Machine } from "./system/machine.js";
+import type { Process } from "./system/process.js";
+import { currentProcess } from "./system/world.js";
+import type { World } from "./system/world.js";
+
+export const CLIENT_PORT = 7401;
+const PEER_PORT = 7501;
+const DATA_DIR = "/data";
+const DEFAULTS = { insecure: true, walSegmentBytes: "64KiB", passwordCost: 1 };
+
+export interface SimulatedClusterOptions {
+  /** The number of members, including witnesses. The default is three. */
+  readonly nodes?: number;
+  /** The last members are the witnesses. */
+  readonly witnesses?: number;
+  readonly settings?: RawNodeOptions;
+}
+
+/** Whole nodes on simulated machines. Its methods are called from the driver, the process that also runs the clients. */
+export class SimulatedCluster {
+  readonly world: World;
+  readonly product: Product;
+  readonly driver: Process;
+  /** The machine of each member that was planned and has not been forgotten. */
+  readonly machines = new Map<string, Machine>();
+  /** Each member's settings, which its next start uses. */
+  readonly settings = new Map<string, RawNodeOptions>();
+  parts: NodeParts;
+  /** Is told when a node's process ends by itself with an error. By default, any error but REMOVED fails the run. */
+  onFailed: (name: string, error: unknown) => void = (_name, error) => {
+    if ((error as { readonly code?: unknown }).code !== "REMOVED") this.world.fail(error);
+  };
+  readonly #common: RawNodeOptions;
+  readonly #nodes = new WeakMap<Process, RunningNode>();
+
+  constructor(
+    world: World,
+    product: Product,
+    { nodes = 3, witnesses = 0, settings = {} }: SimulatedClusterOptions,
+  ) {
+    this.world = world;
+    this.product = product;
+    this.parts = { protocols: [product.etcdApi] };
+    this.#common = { ...DEFAULTS, ...settings };
+    this.driver = this.#newMachine("driver").spawn((error) => world.fail(error));
+    const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
+    for (const [at, name] of names.entries())
+      this.plan(name, { init: true, witness: at >= nodes - witnesses });
+    const members = names.map(
+      (name, at) => `${name}=${this.peer(name)}${at >= nodes - witnesses ? "/witness" : ""}`,
+    );
+    for (const name of names) this.configure(name, { initialCluster: members.join(",") });
+  }
+
+  get names(): string[] {
+    return [...this.machines.keys()];
+  }
+
+  /** The members whose nodes have started and still run. */
+  get running(): string[] {
+    return this.names.filter((name) => this.#node(name) !== undefined);
+  }
+
+  get endpoints(): string[] {
+    return this.names.map((name) => this.endpoint(name));
+  }
+
+  machine(name: string): Machine {
+    const machine = this.machines.get(name);
+    if (machine === undefined) throw new Error(`there is no node ${name}`);
+    return machine;
+  }
+
+  endpoint(name: string): string {
+    return `${this.machine(name).address}:${CLIENT_PORT}`;
+  }
+
+  peer(name: string): string {
+    return `${this.machine(name).address}:${PEER_PORT}`;
+  }
+
+  /** Gives a member a new machine, without starting it. A member that is to join needs `{ join: true }`. */
+  plan(name: string, settings: RawNodeOptions): Machine {
+    this.machines.set(name, this.#newMachine(name));
+    const addresses = { listenClient: this.endpoint(name), listenPeer: this.peer(name) };
+    this.settings.set(name, { ...this.#common, name, dataDir: DATA_DIR, ...addresses, ...settings });
+    return this.machine(name);
+  }
+
+  configure(name: string, settings: RawNodeOptions): void {
+    this.settings.set(name, { ...this.settings.get(name), ...settings });
+  }
+
+  /** Starts a node's process, and does not wait for anything. */
+  launch(name: string): void {
+    const options = this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
+    const process = this.machine(name).spawn((error) => this.onFailed(name, error));
+    const live = async (): Promise<void> => {
+      const node = await this.product.startNode(options, this.parts);
+      this.#nodes.set(process, node);
+      await node.ended;
+      process.kill();
+    };
+    process.post(() => void live().catch((error: unknown) => process.crash(error)));
+  }
+
+  /** Starts the nodes, or all of them, and returns the leader's status once the cluster has settled. */
+  async start(...names: string[]): Promise<NodeStatus> {
+    const chosen = names.length > 0 ? names : this.names;
+    for (const name of chosen) this.launch(name);
+    await until("the nodes listen", () => chosen.every((name) => this.running.includes(name)));
+    return this.settled();
+  }
+
+  kill(name: string): void {
+    this.machine(name).process?.kill();
+  }
+
+  /** Stops a node as SIGTERM does, and resolves when its process has ended. */
+  async stop(name: string): Promise<void> {
+    const { process } = this.machine(name);
+    if (process === null) return;
+    await until(`${name} has started`, () => !process.isAlive || this.#nodes.has(process));
+    process.post(() => void this.#nodes.get(process)?.close());
+    await until(`${name} has stopped`, () => !process.isAlive);
+  }
+
+  /** Kills a node and gives its machine an empty disk. */
+  wipe(name: string): void {
+    this.kill(name);
+    this.machine(name).disk = new Disk(this.world);
+  }
+
+  /** Cuts one lane, or all lanes, in one direction. "driver" names the clients. Returns a function that ends the cut. */
+  cut(from: string, to: string, lane: string | null = null): () => void {
+    const machine = (name: string): Machine => (name === "driver" ? this.driver.machine : this.machine(name));
+    return this.world.network.impair({ from: machine(from), to: machine(to), lane, delayMs: Infinity });
+  }
+
+  connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    return this.product.client.connect({ endpoints: this.endpoints, ...options });
+  }
+
+  /** Runs `act` in a node's process. @throws {Error} the node does not run, or ends first. */
+  inNode<T>(name: string, act: (node: RunningNode) => Promise<T> | T): Promise<T> {
+    const [caller, { process }, node] = [currentProcess(), this.machine(name), this.#node(name)];
+    return new Promise((resolve, reject) => {
+      if (process === null || node === undefined) throw new Error(`${name} does not run`);
+      const call = { processEnded: () => caller.post(() => reject(new Error(`${name} has ended`))) };
+      const answer = (settle: () => void): void => {
+        if (process.resources.delete(call)) caller.post(settle);
+      };
+      process.resources.add(call);
+      process.post(() => {
+        void (async () => act(node))().then(
+          (result) => answer(() => resolve(result)),
+          (error: unknown) => answer(() => reject(error)),
+        );
+      });
+    });
+  }
+
+  status(name: string, { hash = false } = {}): Promise<NodeStatus> {
+    return this.inNode(name, (node) => node.status({ hash }));
+  }
+
+  statuses(options: { readonly hash?: boolean } = {}): Promise<NodeStatus[]> {
+    return Promise.all(this.running.map((name) => this.status(name, options)));
+  }
+
+  /** Waits for a leader, and returns the status of the one with the highest term. */
+  leader(): Promise<NodeStatus> {
+    return until("there is a leader", async () => leaderAmong(await this.statuses()));
+  }
+
+  /** Returns the leader's status once every running node has applied the leader's log. */
+  settled(): Promise<NodeStatus> {
+    return until("the running nodes have applied the leader's log", async () => {
+      const all = await this.statuses();
+      const leader = leaderAmong(all);
+      return (
+        leader !== null &&
+        all.every((one) => one.leader === leader.name && one.appliedIndex >= leader.lastIndex) &&
+        leader
+      );
+    });
+  }
+
+  /** Returns the statuses of the running members with data, once their state hashes are of one index. */
+  converged(): Promise<NodeStatus[]> {
+    return until("the replicas are at one index", async () => {
+      const all = (await this.statuses({ hash: true })).filter(({ witness }) => !witness);
+      return (
+        all.every(
+          ({ stateHashIndex }) => stateHashIndex !== null && stateHashIndex === all[0]?.stateHashIndex,
+        ) && all
+      );
+    });
+  }
+
+  #node(name: string): RunningNode | undefined {
+    const { process } = this.machine(name);
+    return process === null ? undefined : this.#nodes.get(process);
+  }
+
+  #newMachine(name: string): Machine {
+    const { machines } = this.world.network;
+    const machine = new Machine(this.world, name, `10.0.0.${machines.size + 1}`);
+    machines.set(machine.address, machine);
+    return machine;
+  }
+}
+
+function leaderAmong(statuses: readonly NodeStatus[]): NodeStatus | null {
+  return (
+    statuses.filter(({ role }) => role === "leader").sort((one, other) => other.term - one.term)[0] ?? null
+  );
+}

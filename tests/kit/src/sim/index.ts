@@ -1,0 +1,15 @@
+export { ROOT, bundle, misfitOf } from "./bundle.js";
+export type { Bundle, Patch } from "./bundle.js";
+export { CLIENT_PORT, SimulatedCluster } from "./cluster.js";
+export type { SimulatedClusterOptions } from "./cluster.js";
+export { wait as pause } from "./modules/timers.js";
+export { loadProduct } from "./product.js";
+export type { Product } from "./product.js";
+export { formatLine, simulate } from "./simulate.js";
+export { ROOMY_BYTES } from "./system/disk.js";
+export { Directory, File } from "./system/inodes.js";
+export { LevelRecords } from "./system/level-records.js";
+export type { Machine } from "./system/machine.js";
+export { Socket } from "./system/socket.js";
+export { World } from "./system/world.js";
+export type { Line } from "./system/world.js";

@@ -1,0 +1,60 @@
+// Everything that simulated code can reach outside of itself. Lint checks the product's imports against these tables.
+import { isIP, isIPv6 } from "node:net";
+import * as fsPromises from "./fs-promises.js";
+import * as fs from "./fs.js";
+import * as http from "./http.js";
+import { Level } from "./level.js";
+import { AsyncLocalStorage, SimulatedDate, crypto, os, pino, simulatedProcess } from "./others.js";
+import * as timers from "./timers.js";
+import * as ws from "./ws.js";
+
+/** These modules compute the same results at any time and on any machine, so simulated code gets the real ones. */
+export const PURE = [
+  "node:buffer",
+  "node:events",
+  "node:module",
+  "node:path",
+  "node:stream",
+  "node:util",
+  "node:util/types",
+  "node:zlib",
+  "msgpackr/unpack",
+  "prom-client",
+];
+
+/** No simulated connection is an instance of these classes. */
+class Unused {}
+
+export const STAND_INS: Readonly<Record<string, object>> = {
+  "node:async_hooks": { AsyncLocalStorage },
+  "node:child_process": {},
+  "node:crypto": crypto,
+  "node:fs": fs,
+  "node:fs/promises": fsPromises,
+  "node:http": http,
+  "node:http2": {},
+  "node:https": {},
+  "node:net": { isIP, isIPv6 },
+  "node:os": os,
+  "node:perf_hooks": { performance: timers.performance },
+  "node:timers": timers,
+  "node:timers/promises": timers.promises,
+  "node:tls": { Server: Unused, TLSSocket: Unused },
+  // A machine runs one process at a time, so every lock on a file is granted.
+  "fs-native-extensions": { tryLock: () => true },
+  level: { Level },
+  pino,
+  ws,
+};
+
+export const GLOBALS = {
+  Date: SimulatedDate,
+  process: simulatedProcess,
+  performance: timers.performance,
+  setTimeout: timers.setTimeout,
+  setInterval: timers.setInterval,
+  setImmediate: timers.setImmediate,
+  clearTimeout: timers.clearTimeout,
+  clearInterval: timers.clearInterval,
+  clearImmediate: timers.clearImmediate,
+};

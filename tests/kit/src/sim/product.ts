@@ -1,0 +1,76 @@
+// Evaluates a bundle with stand-ins in the place of the outside world.
+import { SourceMap, createRequire } from "node:module";
+import type { SourceMapPayload } from "node:module";
+import { join } from "node:path";
+import { compileFunction } from "node:vm";
+import type * as ClientLibrary from "@raftkv/client";
+import type { NodeParts, RunningNode, parseNodeOptions } from "@raftkv/node";
+import { ROOT } from "./bundle.js";
+import type { Bundle } from "./bundle.js";
+import { random, workerThreads } from "./modules/others.js";
+import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
+import { currentProcess, runningWorld } from "./system/world.js";
+
+const SCRIPT_NAME = "simulated-product";
+
+interface Exports<Guest> {
+  readonly startNode: (
+    options: ReturnType<typeof parseNodeOptions>,
+    parts: NodeParts,
+  ) => Promise<RunningNode>;
+  readonly parseNodeOptions: typeof parseNodeOptions;
+  readonly hashWith: (setting: string, password: Uint8Array) => string;
+  readonly etcdApi: NonNullable<NodeParts["protocols"]>[number];
+  readonly client: typeof ClientLibrary;
+  readonly guest: Guest;
+}
+
+/** The product as it runs inside a simulation. Its classes are not those that a test imports from the packages. */
+export interface Product<Guest = unknown> extends Exports<Guest> {
+  /** The constants that a patch has made variable. Each setter chooses a value from a number in [0, 1). */
+  readonly variables: ReadonlyMap<string, (draw: number) => void>;
+  /** Replaces the bundle's positions in a stack trace with those in the source files. */
+  locate(stack: string): string;
+}
+
+/** `shared` holds further modules that the bundle's guest imports from outside, by name. */
+export function loadProduct<Guest>(
+  { code, map }: Bundle,
+  shared: Readonly<Record<string, object>> = {},
+): Product<Guest> {
+  const exports = {} as Exports<Guest>;
+  const variables = new Map<string, (draw: number) => void>();
+  const modules: Record<string, object> = {
+    ...STAND_INS,
+    ...shared,
+    "node:worker_threads": workerThreads((setting, password) => exports.hashWith(setting, password)),
+  };
+  const require = (name: string): unknown => {
+    const user = name.startsWith("msgpackr") ? "protocol" : "node";
+    if (PURE.includes(name)) return createRequire(join(ROOT, "packages", user, "package.json"))(name);
+    if (name in modules) return { ...modules[name] };
+    throw new Error(
+      `simulated code imports ${name}, for which tests/kit/src/sim/modules/seams.ts has no stand-in`,
+    );
+  };
+  const simulator = {
+    random,
+    local: <T>(create: () => T): T => currentProcess().local(create),
+    mark: (name: string): void => void runningWorld()?.marks.add(name),
+    variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
+  };
+  const scope = { ...GLOBALS, exports, require, __simulator: simulator };
+  compileFunction(code, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
+  return { ...exports, variables, locate: (stack) => locate(stack, map) };
+}
+
+function locate(stack: string, map: string): string {
+  const positions = new SourceMap(JSON.parse(map) as SourceMapPayload);
+  return stack.replaceAll(
+    new RegExp(`${SCRIPT_NAME}:(\\d+):(\\d+)`, "g"),
+    (all, line: string, column: string) => {
+      const entry = positions.findEntry(Number(line) - 1, Number(column) - 1);
+      return "originalSource" in entry ? `${entry.originalSource}:${entry.originalLine + 1}` : all;
+    },
+  );
+}

@@ -1,0 +1,145 @@
+import { constants } from "node:fs";
+import { basename, dirname } from "node:path/posix";
+import type { Random } from "../../random.js";
+import { systemError } from "./errors.js";
+import { Directory, File } from "./inodes.js";
+import type { Inode } from "./inodes.js";
+import type { Process } from "./process.js";
+import type { World } from "./world.js";
+
+export const ROOMY_BYTES = 2 ** 36;
+const OPERATION_MS_MIN = 0.01;
+const OPERATION_MS_MAX = 0.3;
+
+/** An open file or directory. */
+export interface Descriptor {
+  readonly inode: Inode;
+  readonly flags: number;
+  position: number;
+}
+
+/** A machine's file system. Its methods take effect at once; `later` makes them asynchronous. */
+export class Disk {
+  readonly root = new Directory();
+  capacityBytes = ROOMY_BYTES;
+  syncMs = 1;
+  /** The probability that a sync takes up to two hundred times as long as usual. */
+  slowSyncChance = 0;
+  /** No asynchronous operation finishes before this time. */
+  stalledUntilMs = 0;
+  readonly #world: World;
+  readonly #random: Random;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#random = world.random.fork();
+  }
+
+  get freeBytes(): number {
+    return Math.max(0, this.capacityBytes - this.root.size);
+  }
+
+  drawMs(kind: "operation" | "sync"): number {
+    const random = this.#random;
+    if (kind === "operation") return random.magnitude(OPERATION_MS_MIN, OPERATION_MS_MAX);
+    return (
+      this.syncMs * (random.chance(this.slowSyncChance) ? random.magnitude(2, 200) : 0.5 + random.fraction())
+    );
+  }
+
+  /** Runs `act` after the time that the operation takes, unless `owner` has ended by then. */
+  later(owner: Process, kind: "operation" | "sync", act: () => void): void {
+    const fromMs = Math.max(owner.nowMs, this.#world.nowMs, this.stalledUntilMs);
+    this.#world.at(fromMs + this.drawMs(kind), () => {
+      if (owner.isAlive) act();
+    });
+  }
+
+  find(path: string): Inode | undefined {
+    let inode: Inode | undefined = this.root;
+    for (const name of path.split("/")) {
+      if (name !== "") inode = inode instanceof Directory ? inode.entries.get(name) : undefined;
+    }
+    return inode;
+  }
+
+  get(path: string): Inode {
+    const inode = this.find(path);
+    if (inode === undefined) throw systemError("ENOENT", path);
+    return inode;
+  }
+
+  directory(path: string): Directory {
+    const inode = this.get(path);
+    if (inode instanceof File) throw systemError("ENOTDIR", path);
+    return inode;
+  }
+
+  /** Returns the paths of all files and directories below `path`. */
+  paths(path = ""): string[] {
+    const inode = this.get(path);
+    if (inode instanceof File) return [];
+    return [...inode.entries.keys()].flatMap((name) => [`${path}/${name}`, ...this.paths(`${path}/${name}`)]);
+  }
+
+  open(path: string, flags: number): Descriptor {
+    if (
+      (flags & constants.O_EXCL) !== 0 ||
+      ((flags & constants.O_CREAT) !== 0 && this.find(path) === undefined)
+    )
+      this.link(new File(), path);
+    const inode = this.get(path);
+    if ((flags & constants.O_TRUNC) !== 0 && inode.size > 0) fileOf(inode).truncate(0);
+    return { inode, flags, position: 0 };
+  }
+
+  /** Writes a copy of the buffers, at the descriptor's position if `position` is null. */
+  write(descriptor: Descriptor, buffers: readonly Uint8Array[], position: number | null): number {
+    const file = fileOf(descriptor.inode);
+    const bytes = Buffer.concat(buffers);
+    const at = (descriptor.flags & constants.O_APPEND) === 0 ? (position ?? descriptor.position) : file.size;
+    this.demandRoom(at + bytes.length - file.size);
+    file.write(bytes, at);
+    if (position === null) descriptor.position = at + bytes.length;
+    return bytes.length;
+  }
+
+  demandRoom(bytes: number): void {
+    if (bytes > 0 && this.capacityBytes < ROOMY_BYTES && bytes > this.freeBytes)
+      throw systemError("ENOSPC", "no space left on device");
+  }
+
+  link(inode: Inode, path: string): void {
+    if (this.find(path) !== undefined) throw systemError("EEXIST", path);
+    this.directory(dirname(path)).change([basename(path), inode]);
+  }
+
+  /** Removes a file, or a directory with everything in it. */
+  remove(path: string): void {
+    this.get(path);
+    this.directory(dirname(path)).change([basename(path), null]);
+  }
+
+  rename(from: string, to: string): void {
+    if (dirname(from) !== dirname(to)) throw new Error("the simulated disk renames only within a directory");
+    this.directory(dirname(from)).change([basename(to), this.get(from)], [basename(from), null]);
+  }
+
+  /** Returns the first directory that was created, as `mkdir` does. */
+  makeDirectory(path: string, isRecursive: boolean): string | undefined {
+    if (isRecursive && this.find(path) instanceof Directory) return undefined;
+    const first = isRecursive ? this.makeDirectory(dirname(path), true) : undefined;
+    this.link(new Directory(), path);
+    return first ?? path;
+  }
+
+  losePower(): void {
+    this.stalledUntilMs = 0;
+    this.root.losePower(this.#random);
+  }
+}
+
+export function fileOf(inode: Inode): File {
+  if (inode instanceof Directory) throw systemError("EISDIR", "the path names a directory");
+  return inode;
+}
