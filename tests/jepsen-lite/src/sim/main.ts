@@ -6,7 +6,7 @@ import { formatLine } from "@raftkv/kit/sim";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
 import { MARKS } from "./patches/marks.js";
-import { MUTANTS } from "./patches/mutants.js";
+import { MUTANTS } from "./patches/mutants/all.js";
 import { runSeeds } from "./pool.js";
 
 /** A run of this many seeds fails if it misses a mark. */
