@@ -4,7 +4,7 @@ import * as sim from "@raftkv/kit/sim";
 import type { Bundle, Line } from "@raftkv/kit/sim";
 import type * as Guest from "./inside/run.js";
 import type { Outcome, Overrides } from "./outcome.js";
-import { MARK_PATCHES } from "./patches/marks.js";
+import { MARK_PATCHES } from "./patches/marks/all.js";
 import { THRESHOLD_PATCHES } from "./patches/thresholds.js";
 
 const GUEST = "tests/jepsen-lite/src/sim/inside/run.ts";

@@ -5,7 +5,7 @@ import type { Mutant, Values } from "@raftkv/kit";
 import { formatLine } from "@raftkv/kit/sim";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
-import { MARKS } from "./patches/marks.js";
+import { MARKS } from "./patches/marks/all.js";
 import { MUTANTS } from "./patches/mutants/all.js";
 import { runSeeds } from "./pool.js";
 
