@@ -5,7 +5,7 @@ export { httpGet } from "./http.js";
 export { metricOf } from "./metric.js";
 export { mutant, mutantsIn, noticedBy } from "./mutant.js";
 export type { Change, Mutant } from "./mutant.js";
-export { closeWithTest } from "./open-things.js";
+export { closeEverything, closeWithTest } from "./open-things.js";
 export { ProgramError, UsageError, option, readOptions } from "./options.js";
 export type { Option, Values } from "./options.js";
 export { commandOf, log, runProgram, skipped } from "./program.js";

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { Client } from "@raftkv/client";
-import { log, metricOf, option, runProgram, skipped, until } from "@raftkv/kit";
+import { closeEverything, log, metricOf, option, runProgram, skipped, until } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import { Cgroup } from "./cgroup.js";
 
 const MIB = 1024 * 1024;
 const NODE = "n1";
@@ -19,6 +20,7 @@ interface Settings {
   readonly limitMib: number;
   readonly historyKeepMs: number;
   readonly hideLimit: boolean;
+  readonly byPeak: boolean;
 }
 
 /** Returns a field of the process's status in MiB. VmHWM is the peak of its resident memory, with mapped files. */
@@ -28,7 +30,7 @@ function mibOf(pid: number, field: "VmHWM" | "VmRSS" | "RssAnon"): number {
 }
 
 /**
- * Making a cgroup takes privileges, so the node learns of the limit in the two ways that it would in a cgroup. Node.js
+ * Without a cgroup, the node learns of the limit in the two ways that it would in a cgroup. Node.js
  * reports the limit, and V8 gives half of it to the old generation and 1/128 of that to each semi-space.
  */
 function limitedTo(limitMib: number): NodeJS.ProcessEnv {
@@ -58,16 +60,32 @@ async function send(
   await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, caller)).finally(() => clearInterval(progress));
 }
 
-async function check({
-  appends,
-  keys,
-  limitMib,
-  historyKeepMs,
-  hideLimit,
-}: Settings): Promise<boolean | number> {
+async function check(settings: Settings): Promise<boolean | number> {
   if (!existsSync("/proc/self/status"))
     return skipped("the peak of a process's memory is read from Linux's /proc");
-  const env = hideLimit ? {} : limitedTo(limitMib);
+  const { byPeak, hideLimit, limitMib } = settings;
+  const cgroup = byPeak || hideLimit ? null : Cgroup.make(limitMib * MIB);
+  if (cgroup === null) {
+    const peakMib = await load(settings, null);
+    log(
+      `the node took at most ${peakMib} MiB: ${peakMib <= limitMib ? "within" : "MORE THAN"} ${limitMib} MiB`,
+    );
+    return peakMib <= limitMib;
+  }
+  try {
+    await load(settings, cgroup);
+    return cgroup.kills === 0;
+  } finally {
+    await closeEverything();
+    log(`in a cgroup of ${limitMib} MiB, the kernel killed ${cgroup.kills} processes`);
+    cgroup.remove();
+  }
+}
+
+/** Runs the load, and returns the peak of the node's resident memory in MiB. */
+async function load(settings: Settings, cgroup: Cgroup | null): Promise<number> {
+  const { appends, hideLimit, historyKeepMs, keys, limitMib } = settings;
+  const env = hideLimit || cgroup !== null ? {} : limitedTo(limitMib);
   const nodes = await planCluster({
     ...AS_DEPLOYED,
     nodes: 1,
@@ -78,7 +96,7 @@ async function check({
   let pid = 0;
   let peakMib = 0;
   const start = async (): Promise<Client> => {
-    pid = nodes.spawn(NODE);
+    pid = cgroup?.within(() => nodes.spawn(NODE)) ?? nodes.spawn(NODE);
     await nodes.ready(NODE);
     return nodes.connect();
   };
@@ -117,22 +135,20 @@ async function check({
     PATIENCE,
   );
   await report("after kill -9 and a restart");
-
-  const fits = peakMib <= limitMib;
-  log(`the node took at most ${peakMib} MiB: ${fits ? "within" : "MORE THAN"} ${limitMib} MiB`);
-  return fits;
+  return peakMib;
 }
 
 process.exitCode = await runProgram({
   name: "check memory",
   about: `Sends one node single appends to a stream that keeps ${KEPT_RECORDS} records, then puts keys that expire, then kills and
-restarts the node (S15). Fails if the peak of the node's resident memory exceeds the limit. The node sizes its caches for the
-limit as it would in a container, but the kernel does not enforce the limit.`,
+restarts the node (S15). The node runs in a cgroup (v1) with the limit, and must not be killed. Where no cgroup can be made,
+the node is told of the limit, and the peak of its resident memory must stay below it.`,
   options: {
     appends: option.integer("appends of one record", 3_000_000, 0, 1_000_000_000),
     keys: option.integer(`keys that expire after ${TTL_SECONDS} s`, 1_000_000, 0, 1_000_000_000),
     limitMib: option.integer("the limit in MiB", 256, 64, 65_536),
     historyKeepMs: option.integer("the node's setting; 0 never compacts the history", 0, 0, 3_600_000),
+    byPeak: option.flag("judge by the peak even where a cgroup can be made"),
     hideLimit: option.flag("do not tell the node of the limit"),
   },
   run: check,
