@@ -120,6 +120,16 @@ describe("a consumer (C12)", () => {
       await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
+    it("from another one that happens to have the id in an imported position", async () => {
+      const [stream, other] = [await filled(2), real.fresh()];
+      await drain(stream);
+      await fill(other, 0, 3, 1, "new");
+      const id = (await other.info())?.id;
+      const position = (await textAt(keyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
+      await real.client.put(keyOf(other), position);
+      await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
+    });
+
     it("by a position of 0.2.0, also after an import, and writes one that 0.2.0 reads", async () => {
       const stream = await filled(4);
       const ofRelease = (next: number, timestampMs: number): Promise<unknown> =>

@@ -218,6 +218,7 @@ describe("endpoints of two clusters in one list (R25)", () => {
     const endpoints = [...nodes.map(({ address }) => address), await slowLink(odd!.address, 16)];
     const options = { ...PATIENT, endpoints, headStartMs: 600_000, connectTimeoutMs: 600_000 };
     await failure(connect(options), "MIXED_CLUSTERS");
+    expect(odd!.dialled, "its first connection is kept until it answers").to.equal(1);
   });
 
   it("are no error with clusterId, which says where writes go", async () => {
