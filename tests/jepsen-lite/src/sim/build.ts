@@ -4,6 +4,7 @@ import * as sim from "@raftkv/kit/sim";
 import type { Bundle, Line } from "@raftkv/kit/sim";
 import type * as Guest from "./inside/run.js";
 import type { Outcome, Overrides } from "./outcome.js";
+import { LAG_PATCHES } from "./patches/lags.js";
 import { MARK_PATCHES } from "./patches/marks/all.js";
 import { THRESHOLD_PATCHES } from "./patches/thresholds.js";
 
@@ -14,7 +15,7 @@ export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line)
 /** Bundles the product with the workloads and faults. A mutant's build has no marks, because they may quote the same text. */
 export function build(mutant: Mutant | null): Promise<Bundle> {
   const own = mutant === null ? MARK_PATCHES : [{ ...mutant, file: `packages/${mutant.file}` }];
-  return sim.bundle({ guest: GUEST, patches: [...own, ...THRESHOLD_PATCHES] });
+  return sim.bundle({ guest: GUEST, patches: [...own, ...THRESHOLD_PATCHES, ...LAG_PATCHES] });
 }
 
 export function load(bundle: Bundle): RunSeed {

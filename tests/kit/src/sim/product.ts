@@ -12,6 +12,8 @@ import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
 import { currentProcess, runningWorld } from "./system/world.js";
 
 const SCRIPT_NAME = "simulated-product";
+/** The share of the steps that are slow on a machine that lags. */
+const LAG_CHANCE = 0.4;
 
 interface Exports<Guest> {
   readonly startNode: (
@@ -56,6 +58,7 @@ export function loadProduct<Guest>(
   const simulator = {
     random,
     local: <T>(create: () => T): T => currentProcess().local(create),
+    lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
     mark: (name: string): void => void runningWorld()?.marks.add(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
   };

@@ -17,14 +17,16 @@ const FOR_ANOTHER: ReadonlySet<string> = new Set(["NOT_LEADER", "UNAVAILABLE", "
 /** A connection is closed if its node does not reply within this time. */
 const SILENCE_MS_MAX = 60_000;
 
-class WireConnection {
+export class WireConnection {
   readonly #socket: WebSocket;
+  readonly #silenceMs: number;
   /** The callbacks by request number. The same number may be in flight more than once. */
   readonly #waiting = new Map<number, ((reply: Reply | null) => void)[]>();
   #closed = false;
 
-  private constructor(socket: WebSocket) {
+  private constructor(socket: WebSocket, silenceMs: number) {
     this.#socket = socket;
+    this.#silenceMs = silenceMs;
     socket.on("message", (data) => {
       const frame = decodeNodeFrame(data as Buffer);
       if (frame.kind !== "replies") return;
@@ -38,7 +40,7 @@ class WireConnection {
   }
 
   /** Resolves with null if the node is unreachable or rejects the hello. */
-  static open(endpoint: string): Promise<WireConnection | null> {
+  static open(endpoint: string, silenceMs = SILENCE_MS_MAX): Promise<WireConnection | null> {
     const socket = new WebSocket(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
     return new Promise((resolve) => {
       socket.on("error", () => undefined);
@@ -48,7 +50,7 @@ class WireConnection {
         socket.send(encodeHello({ ...versions, clusterId: null, clientName: "power-loss" }));
       });
       socket.once("message", (data) => {
-        if (decodeHelloAnswer(data as Buffer).accepted) resolve(new WireConnection(socket));
+        if (decodeHelloAnswer(data as Buffer).accepted) resolve(new WireConnection(socket, silenceMs));
         else socket.terminate();
       });
     });
@@ -62,7 +64,7 @@ class WireConnection {
   send(request: WireRequest, session: SessionPlace | null): Promise<Reply | null> {
     if (this.#closed) return Promise.resolve(null);
     return new Promise((resolve) => {
-      const timer = setTimeout(() => this.close(), SILENCE_MS_MAX);
+      const timer = setTimeout(() => this.close(), this.#silenceMs);
       const waiting = this.#waiting.get(request[0]) ?? [];
       waiting.push((reply) => {
         clearTimeout(timer);

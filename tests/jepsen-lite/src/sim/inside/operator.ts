@@ -24,6 +24,7 @@ export class Operator {
   readonly #random: Random;
   readonly #leaders = new Map<number, string>();
   readonly #leaving = new Set<string>();
+  readonly #awaitingLeader: ((name: string) => void)[] = [];
   #term = 0;
   #count: number;
   #isChanging = false;
@@ -45,7 +46,14 @@ export class Operator {
     const other = this.#leaders.get(term) ?? source;
     if (other !== source) world.fail(new Error(`${other} and ${source} both lead in term ${term}`));
     this.#leaders.set(term, source);
-    if (term > this.#term) [this.#term, this.leader] = [term, source];
+    if (term <= this.#term) return;
+    [this.#term, this.leader] = [term, source];
+    for (const resolve of this.#awaitingLeader.splice(0)) this.#cluster.driver.post(() => resolve(source));
+  }
+
+  /** Resolves with the next member to be elected. */
+  nextLeader(): Promise<string> {
+    return new Promise((resolve) => this.#awaitingLeader.push(resolve));
   }
 
   /** Starts a member unless it runs or has been removed. */

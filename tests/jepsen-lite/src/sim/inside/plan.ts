@@ -30,17 +30,27 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const heartbeatMs = Math.max(tickMs, random.pick([50, 100, 150]));
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
-  const workloads = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
-  const faults = random.shuffled(FAULTS).slice(0, random.pick([1, 2, 3, 5, FAULTS.length]));
+  const drawn = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
+  const workloads = named(WORKLOADS, overrides.workloads) ?? drawn;
+  const faults = drawFaults(random, workloads);
   return {
     cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
     electionTimeoutMs,
-    workloads: named(WORKLOADS, overrides.workloads) ?? workloads,
+    workloads,
     pauseMs: random.pick([100, 300, 1_000]),
     faults: named(FAULTS, overrides.faults) ?? faults,
     nemeses: random.between(1, 3),
     faultsMs: random.pick([5_000, 10_000, 20_000]),
   };
+}
+
+function drawFaults(random: Random, workloads: readonly Workload[]): Fault[] {
+  const drawn = random.shuffled(FAULTS).slice(0, random.pick([1, 2, 3, 5, FAULTS.length]));
+  const wanted = named(
+    FAULTS,
+    workloads.flatMap(({ faults = [] }) => faults),
+  );
+  return wanted === null || random.chance(0.25) ? drawn : [...new Set([...wanted, ...drawn.slice(0, 2)])];
 }
 
 function named<T extends { readonly name: string }>(all: readonly T[], names: readonly string[]): T[] | null {

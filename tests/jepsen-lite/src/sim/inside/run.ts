@@ -48,7 +48,8 @@ export async function runSeed(
   try {
     await world.run(cluster.driver, async () => {
       const load = new Load(() => cluster.endpoints, 0);
-      await play({ cluster, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
+      const isAlone = plan.workloads.length === 1;
+      await play({ cluster, isAlone, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
         () => (operations = load.spans.length),
       );
     });

@@ -3,7 +3,16 @@ import type { Patch } from "@raftkv/kit/sim";
 
 /** A row holds the path below `packages`, the constant, and the small values to choose from. */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
-  ["node/src/group/catch-up.ts", "FAR_ENTRIES", 5, 50],
+  ["node/src/group/catch-up.ts", "FAR_ENTRIES", 0, 2, 20],
+  ["node/src/group/catch-up.ts", "UNAPPLIED_MAX", 0, 8],
+  ["node/src/group/catch-up.ts", "TURN_BYTES", 1, 1_024],
+  ["node/src/group/catch-up.ts", "HELD_BYTES_MAX", 512, 4_096],
+  ["node/src/group/catch-up.ts", "PROGRESS_MS", 50],
+  ["node/src/group/readers.ts", "READERS_MS", 0, 50],
+  ["node/src/group/replica/applier.ts", "APPLY_BYTES_MAX", 1, 512],
+  ["node/src/group/replica/applier.ts", "ANSWER_BYTES_MAX", 1, 512],
+  ["node/src/group/replica/applier.ts", "LAZY_BATCH_ENTRIES", 2, 8],
+  ["node/src/group/unapplied-entries.ts", "DECODE_BYTES_MAX", 1, 256],
 ];
 
 /** Turns each constant into a variable that a number in [0, 1) sets. Half of all numbers keep the real value. */

@@ -23,6 +23,8 @@ export class Machine {
   longCallbackMs = 0;
   /** The probability that milliseconds pass at a reading of the clock, so that a sliced task has to yield. */
   preemptionChance = 0;
+  /** The longest time that a patch adds to a step of applying entries. */
+  applyLagMs = 0;
   bootedAtMs = 0;
 
   constructor(world: World, name: string, address: string) {

@@ -1,14 +1,17 @@
+import { comeback, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip } from "./disks.js";
 import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset } from "./links.js";
 import { leases, member, transfer } from "./members.js";
-import { clock, kill, powerLoss, stall, stop } from "./processes.js";
+import { clock, kill, lag, powerLoss, stall, stop, throttle } from "./processes.js";
 
 export const FAULTS: readonly Fault[] = [
   kill,
   powerLoss,
   stop,
   stall,
+  throttle,
+  lag,
   clock,
   partition,
   oneWay,
@@ -16,6 +19,9 @@ export const FAULTS: readonly Fault[] = [
   delay,
   clientLink,
   reset,
+  comeback,
+  election,
+  pileUp,
   diskStall,
   diskFull,
   flip,

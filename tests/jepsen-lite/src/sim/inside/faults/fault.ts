@@ -14,6 +14,8 @@ export interface Scene {
   readonly client: Client;
   /** Aborted when the faults are to stop. */
   readonly over: AbortSignal;
+  /** The member that the fault is to strike, if it is part of a larger fault. */
+  readonly focus?: string | null;
 }
 
 export interface Fault {
@@ -40,7 +42,8 @@ export async function last(scene: Scene, ms = drawMs(scene)): Promise<void> {
 }
 
 /** Picks a member, and in half of the cases the one that was last elected. */
-export function victim({ cluster, operator, random }: Scene): string {
+export function victim({ cluster, focus = null, operator, random }: Scene): string {
+  if (focus !== null && cluster.machines.has(focus)) return focus;
   const { leader } = operator;
   return leader !== null && cluster.machines.has(leader) && random.chance(0.5)
     ? leader

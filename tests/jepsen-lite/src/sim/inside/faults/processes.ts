@@ -1,3 +1,4 @@
+import type { Machine } from "@raftkv/kit/sim";
 import { drawMs, last, tell, victim, victims } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 
@@ -39,5 +40,47 @@ export const clock: Fault = {
     tell(scene, `the wall clock of ${machine.name} jumps by ${machine.wallErrorMs} ms`);
     await last(scene, 2 * drawMs(scene));
     machine.wallErrorMs = 0;
+  },
+};
+
+/**
+ * Lets a machine run only for a moment in each period, as a quota of processor time does. Timers that are normally far
+ * apart then fire in one turn of the event loop.
+ */
+export function throttleUntil(scene: Scene, machine: Machine, isOver: () => boolean): void {
+  const { cluster, plan } = scene;
+  const { world } = cluster;
+  const random = scene.random.fork();
+  const stallMs = Number(plan.cluster.settings.tickMs) * random.magnitude(1, 3);
+  tell(scene, `${machine.name} runs only every ${Math.round(stallMs)} ms`);
+  const hold = (): void => {
+    if (isOver()) return;
+    machine.process?.stall(stallMs);
+    world.at(world.nowMs + stallMs + random.magnitude(0.2, 1.5), hold);
+  };
+  hold();
+}
+
+export const throttle: Fault = {
+  name: "throttle",
+  async strike(scene) {
+    let isOver = false;
+    throttleUntil(scene, scene.cluster.machine(victim(scene)), () => isOver);
+    await last(scene);
+    isOver = true;
+  },
+};
+
+/** Makes entries slow to apply while the log keeps its speed, as a large deletion does. See patches/lags.ts. */
+export const lag: Fault = {
+  name: "lag",
+  async strike(scene) {
+    const { cluster, random } = scene;
+    const names = random.chance(0.6) ? cluster.names : victims(scene);
+    const machines = names.map((name) => cluster.machine(name));
+    for (const machine of machines) machine.applyLagMs = random.magnitude(50, 800);
+    tell(scene, `${names.join(" ")} are slow to apply entries`);
+    await last(scene, random.magnitude(500, 4_000));
+    for (const machine of machines) machine.applyLagMs = 0;
   },
 };

@@ -6,11 +6,15 @@ import type { Stage as RealStage } from "../../../run/workloads/workload.js";
 
 export interface Stage extends RealStage {
   readonly cluster: SimulatedCluster;
+  /** Whether the run has only this workload. */
+  readonly isAlone: boolean;
 }
 
 /** A workload of jepsen-lite, or one that needs the simulated cluster. */
 export interface Workload {
   readonly name: string;
+  /** The faults that most runs with this workload have, because they lead to the branches that it tests. */
+  readonly faults?: readonly string[];
   start(stage: Stage): Promise<void>;
   finish?(stage: Stage, client: Client): Promise<void>;
   judge(history: readonly Operation[]): Judgement;

@@ -1,0 +1,83 @@
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const PENDING = "node/src/group/pending-reads.ts";
+const UNAPPLIED = "node/src/group/unapplied-entries.ts";
+const SURVEY = "node/src/group/applied-survey.ts";
+const READ_INDEX = "raft/src/core/read-index.ts";
+
+export const READ_MUTANTS: readonly Mutant[] = [
+  mutant("R28", "a get is judged by the core's commit index", "node/src/group/group-parts.ts", [
+    "commitIndex: () => applier.commitIndex,",
+    "commitIndex: () => raft.commitIndex,",
+  ]),
+  mutant("R28", "a get passes the else branch of a transaction", UNAPPLIED, [
+    "[...command.then, ...command.else]",
+    "command.then",
+  ]),
+  mutant("R28", "a get passes the revocation of its key's lease", UNAPPLIED, [
+    "return this.#expires || this.#revoked.size > 0;",
+    "return this.#expires;",
+  ]),
+  mutant("R28", "a get passes the expiry of its key's lease", UNAPPLIED, [
+    " || (lease !== 0 && this.#expires)",
+    "",
+  ]),
+  mutant("R28", "a get passes the deletion of a range that starts at its key", UNAPPLIED, [
+    "Buffer.compare(start, key) <= 0",
+    "Buffer.compare(start, key) < 0",
+  ]),
+  mutant("R28", "a get of a chunk passes an append", UNAPPLIED, [
+    "parseChunkKey(key) !== null",
+    "parseChunkKey(key) === null",
+  ]),
+  mutant("R28", "a read at a revision passes a compaction", UNAPPLIED, [" && !changes.compacts", ""]),
+  mutant("R28", "a read at the next revision passes the entry that creates it", UNAPPLIED, [
+    "revision <= store.revision",
+    "revision <= store.revision + 1",
+  ]),
+  mutant("R28", "a get passes the entries that were too many to decode", UNAPPLIED, [
+    "return index <= changes.lastIndex;",
+    "return frames !== null;",
+  ]),
+  mutant("R29", "the survey counts only the last member's answer", SURVEY, [
+    "for (const member of this.#others(now)) {",
+    "for (const member of this.#others(now).slice(-1)) {",
+  ]),
+  mutant("R29", "the survey takes its round from the last member's answer", SURVEY, [
+    "round = Math.min(round, answer.round);",
+    "round = answer.round;",
+  ]),
+  mutant("R29", "a survey covers a read that arrived after it had started", PENDING, [
+    "round <= outcome.round &&",
+    "round <= outcome.round + 1 &&",
+  ]),
+  mutant("R29", "the survey allows a member to be one entry ahead", SURVEY, [
+    "answer.index > applied.index)",
+    "answer.index > applied.index + 1)",
+  ]),
+  mutant("R29", "a restarted member reports only what it has applied since", SURVEY, [
+    "applied.index, this.#firstReadIndex, configurationIndex",
+    "applied.index, configurationIndex",
+  ]),
+  mutant("R18", "a read is confirmed by the answers to the round before", READ_INDEX, [
+    "if (confirmed < round.number) return;",
+    "if (confirmed < round.number - 1) return;",
+  ]),
+  mutant("R18", "a follower takes a read index for the reads that it asked for later", READ_INDEX, [
+    "read.round > message.readRound",
+    "read.round > message.readRound + 1",
+  ]),
+  mutant("R18", "a new leader confirms reads before it has committed an entry", READ_INDEX, [
+    "if (!hasCommittedInTerm(state)) return;",
+    "",
+  ]),
+  mutant("R19", "the leader keeps its lease during a transfer", "raft/src/core/leadership-transfer.ts", [
+    "state.leaseEnded = true;",
+    "",
+  ]),
+  mutant("R19", "the leader's lease runs from now instead of from its heartbeat", "raft/src/core/lease.ts", [
+    "Math.min(sent, state.nowMicros)",
+    "Math.max(sent, state.nowMicros)",
+  ]),
+];
