@@ -8,7 +8,7 @@ import type { Plugin } from "rolldown";
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
-const PER_PROCESS = ["packages/store/src/read/scan-turns.ts"];
+export const PER_PROCESS = ["packages/store/src/read/scan-turns.ts"];
 
 /** Changes a source file before it is bundled. Mutants, marks and small thresholds are patches. */
 export interface Patch {
@@ -62,6 +62,9 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     dir: ROOT,
     format: "cjs",
     strict: true,
+    // The block lets the product declare names such as `clearInterval`, which the script also gets as parameters.
+    intro: "{",
+    outro: "}",
     keepNames: true,
     comments: false,
     sourcemap: "hidden",

@@ -97,7 +97,11 @@ export function readFile(path: string, encoding?: BufferEncoding): Promise<Buffe
 
 export async function writeFile(path: string, data: Buffer | string): Promise<void> {
   const file = await open(path, "w");
-  await file.writeFile(data).finally(() => file.close());
+  try {
+    await file.writeFile(data);
+  } finally {
+    await file.close();
+  }
 }
 
 export function statfs(): Promise<object> {

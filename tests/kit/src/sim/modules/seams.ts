@@ -23,6 +23,7 @@ export const PURE = [
 ];
 
 /** No simulated connection is an instance of these classes. */
+// oxlint-disable-next-line typescript/no-extraneous-class -- the product needs only an operand for `instanceof`
 class Unused {}
 
 export const STAND_INS: Readonly<Record<string, object>> = {

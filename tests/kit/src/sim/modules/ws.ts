@@ -159,7 +159,7 @@ export class WebSocket extends EventEmitter {
       this.emit("ping", data);
     } else {
       this.#closed = [data.readUInt16BE(0), data.subarray(2)];
-      this.close(this.#closed[0]);
+      this.close(this.#closed[0], this.#closed[1].toString());
       this.#socket.resume().end();
     }
   }

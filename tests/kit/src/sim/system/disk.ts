@@ -130,7 +130,7 @@ export class Disk {
     if (isRecursive && this.find(path) instanceof Directory) return undefined;
     const first = isRecursive ? this.makeDirectory(dirname(path), true) : undefined;
     this.link(new Directory(), path);
-    return first ?? path;
+    return isRecursive ? (first ?? path) : undefined;
   }
 
   losePower(): void {

@@ -90,7 +90,7 @@ export class World {
   /** Runs `main` in `driver`, and lets time pass until it has settled or `fail` is called. */
   async run<T>(driver: Process, main: () => Promise<T>): Promise<T> {
     if (running !== null) throw new Error("a thread runs one simulation at a time");
-    // oxlint-disable-next-line typescript/no-this-alias
+    // oxlint-disable-next-line typescript/no-this-alias -- the stand-ins find the world through this variable
     running = this;
     // A rejection that nobody handles ends the simulated process that caused it, and not the test runner.
     const others = process.listeners("unhandledRejection");
