@@ -1,0 +1,77 @@
+import { existsSync } from "node:fs";
+import { expect } from "chai";
+import { HARMLESS, NOT_SIMULATED, seamProblems } from "./seams.mjs";
+
+const problemsOf = (code, file = "node/src/group/a.ts") => seamProblems(`packages/${file}`, `\n${code}\n`);
+
+describe("the seams of the simulator", () => {
+  for (const code of [
+    'import { readFileSync as read } from "node:fs";',
+    'import { crc32, gunzipSync } from "node:zlib";',
+    'import { Worker } from "node:worker_threads";',
+    'import type { Socket } from "node:dgram";',
+    'import { type Stats, statSync } from "node:fs";',
+    'export * from "./b.js";',
+    'export { delay } from "@raftkv/protocol/timers";',
+    "const a = Date.now() + Math.random() + process.uptime();",
+    "const a = AbortSignal.any([]) instanceof AbortSignal;",
+    "function a({ fetch }: B, crypto: WeakRef<B>) { let b = fetch(crypto); return { process: b.globalThis }; }",
+    'const a = "fetch(process.hrtime())"; // let b = new WeakRef(a);',
+    "class A { static readonly B = 1; #fetch() {} }",
+  ])
+    it(`allow ${code}`, () => {
+      expect(problemsOf(code)).to.deep.equal([]);
+    });
+
+  for (const [code, says] of [
+    ['import { lookup } from "node:dns";', "imports lookup from node:dns"],
+    ['import { readFileSync,\n  watch } from "node:fs";', "imports watch from node:fs"],
+    ['import { readFileSync } from "fs";', "imports readFileSync from fs"],
+    ['export { randomUUID } from "node:crypto";', "imports randomUUID from node:crypto"],
+    ['import * as os from "node:os";', "imports node:os as a whole"],
+    ['import "left-pad";', "imports left-pad as a whole"],
+    ['await import("node:fs");', "imports node:fs as a whole"],
+    ['import { gzip } from "node:zlib";', "imports gzip from node:zlib"],
+    ['import { createRequire } from "node:module";', "imports createRequire from node:module"],
+    ["globalThis.setTimeout(() => {}, 1);", "uses globalThis"],
+    ["global.Date.now();", "uses global"],
+    ["new WeakRef({});", "uses WeakRef"],
+    ["new FinalizationRegistry(() => {});", "uses FinalizationRegistry"],
+    ["AbortSignal.timeout(5);", "uses AbortSignal.timeout"],
+    ["process.hrtime.bigint();", "uses process.hrtime"],
+    ["performance.timeOrigin;", "uses performance.timeOrigin"],
+    ["const { random } = Math;", "uses Math as a whole"],
+    ['process["hrtime"]();', "uses process as a whole"],
+    ["const a = (b = crypto.randomUUID()) => b;", "uses crypto"],
+    ["const a = { fetch };", "uses fetch"],
+    ["let count = 0;", "declares the variable count"],
+    ["export let count = 0;", "declares the variable count"],
+    ["class A { static #count = 0; }", "declares the variable count"],
+  ])
+    it(`forbid ${code.replace("\n ", "")}`, () => {
+      const problems = problemsOf(code);
+      expect(problems).to.have.length(1);
+      expect(problems[0]).to.include(`packages/node/src/group/a.ts:2 ${says},`);
+    });
+
+  it("say what to do instead", () => {
+    expect(problemsOf("fetch();")[0]).to.match(/sim\/modules\/seams\.ts.*scripts\/seams\.mjs/);
+    expect(problemsOf("let a;")[0]).to.match(/keep the state in an object.*PER_PROCESS/);
+  });
+
+  it("do not bind the files that are not simulated", () => {
+    for (const file of ["node/src/offline/a.ts", "node/src/run-node.ts", "node/test/a.ts", "cli/src/a.ts"])
+      expect(problemsOf("let a = fetch();", file), file).to.deep.equal([]);
+  });
+
+  it("excuse only the listed names of a simulated file", () => {
+    expect(problemsOf("let scratch;", "fsm/src/stream/append.ts")).to.deep.equal([]);
+    expect(problemsOf("let other;", "fsm/src/stream/append.ts")).to.have.length(1);
+    expect(problemsOf("let other = fetch();", "store/src/read/scan-turns.ts")).to.have.length(1);
+  });
+
+  it("list only files that exist", () => {
+    const isGone = (path) => !existsSync(new URL(`../packages/${path}`, import.meta.url));
+    expect([...NOT_SIMULATED, ...Object.keys(HARMLESS)].filter(isGone)).to.deep.equal([]);
+  });
+});
