@@ -1,5 +1,5 @@
-// `npm run mutants -- --fit`: checks that all mutants, and the patches of jepsen-lite's controls, still apply.
-import { existsSync } from "node:fs";
+// `npm run mutants -- --fit`: checks that all mutants, jepsen-lite's controls and the simulator's patches still apply.
+import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { SUITES, misfitOf, misfits, missingTests, mutantsOf } from "./mutant-judge.mjs";
 
@@ -43,8 +43,38 @@ async function ofControls() {
   return { name: "controls", count: named.length, problems };
 }
 
+/** Applies the patches in order, as the simulator's bundler does, since one patch can spoil the text of another. */
+export async function patchMisfits(patches) {
+  const sim = await load("tests/kit/dist/sim/bundle.js");
+  const patched = new Map();
+  return patches.flatMap((patch) => {
+    const { file, original, replacement } = patch;
+    if (!existsSync(fromRoot(file))) return `there is no file ${file}`;
+    const code = patched.get(file) ?? readFileSync(fromRoot(file), "utf8");
+    patched.set(
+      file,
+      code.replace(original, () => replacement),
+    );
+    return sim.misfitOf(patch, code) ?? [];
+  });
+}
+
+async function ofWhole() {
+  const { patchesOf } = await load("tests/jepsen-lite/dist/sim/build.js");
+  const { MUTANTS } = await load("tests/jepsen-lite/dist/sim/patches/mutants/all.js");
+  const ofPlainBuild = await patchMisfits(patchesOf(null));
+  const problems = [...ofPlainBuild];
+  for (const mutant of MUTANTS) {
+    const own = (await patchMisfits(patchesOf(mutant))).filter((text) => !ofPlainBuild.includes(text));
+    if (MUTANTS.filter(({ says }) => says.includes(mutant.says)).length > 1)
+      own.push("--mutant cannot select it, because another description contains this one");
+    problems.push(...own.map((text) => `"${mutant.says}": ${text}`));
+  }
+  return { name: "whole", count: MUTANTS.length, problems };
+}
+
 export async function allMisfits() {
-  const lists = await Promise.all([ofRaft(), ...Object.keys(SUITES).map(ofPackage), ofControls()]);
+  const lists = await Promise.all([ofRaft(), ...Object.keys(SUITES).map(ofPackage), ofWhole(), ofControls()]);
   return {
     lists,
     problems: lists.flatMap(({ name, problems }) => problems.map((text) => `${name}: ${text}`)),

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
-import { allMisfits } from "./mutants-fit.mjs";
+import { allMisfits, patchMisfits } from "./mutants-fit.mjs";
 
 /** `npm run mutants fsm` tries the whole list. */
 const SHORT_LIST = ["a batch is carried out behind one that failed"];
@@ -17,6 +17,12 @@ describe("The mutants", () => {
       { says: "twice", file: "index.ts", original: "export" },
     ];
     expect(misfits("fsm", changes)).to.have.length(3);
+  });
+
+  it("of the simulator do not fit when their file is gone, or an earlier patch has taken their text", async () => {
+    const patch = { file: "package.json", original: '"name": "raftkv"', replacement: "" };
+    expect(await patchMisfits([patch])).to.deep.equal([]);
+    expect(await patchMisfits([patch, patch, { ...patch, file: "gone.ts" }])).to.have.length(2);
   });
 });
 

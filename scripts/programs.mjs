@@ -50,6 +50,7 @@ export const PROGRAMS = {
     node: [2, "the node", mutantsOf("node")],
     etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
     client: [2, "the client library", mutantsOf("client")],
+    whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", jepsen("sim/mutants-main")],
   },
   bench: {
     compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],

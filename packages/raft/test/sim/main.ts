@@ -132,7 +132,8 @@ function startProgress(total: number, options: Options): Progress {
 
 process.exitCode = await runProgram({
   name: "sim",
-  about: `Runs Raft cores in virtual time under random faults, and checks the rules after every step.`,
+  about: `Runs Raft cores in virtual time under random faults, and checks the rules after every step.
+With --whole, it runs whole nodes and real clients instead: see \`npm run sim -- --whole --help\`.`,
   options: OPTIONS,
   run: (values) => main(optionsOf(values)),
 });

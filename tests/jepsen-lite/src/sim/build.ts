@@ -1,7 +1,7 @@
 import * as kit from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import * as sim from "@raftkv/kit/sim";
-import type { Bundle, Line } from "@raftkv/kit/sim";
+import type { Bundle, Line, Patch } from "@raftkv/kit/sim";
 import type * as Guest from "./inside/run.js";
 import type { Outcome, Overrides } from "./outcome.js";
 import { LAG_PATCHES } from "./patches/lags.js";
@@ -12,10 +12,15 @@ const GUEST = "tests/jepsen-lite/src/sim/inside/run.ts";
 
 export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line) => void) => Promise<Outcome>;
 
-/** Bundles the product with the workloads and faults. A mutant's build has no marks, because they may quote the same text. */
-export function build(mutant: Mutant | null): Promise<Bundle> {
+/** A mutant's build has no marks, because they may quote the same text. */
+export function patchesOf(mutant: Mutant | null): Patch[] {
   const own = mutant === null ? MARK_PATCHES : [{ ...mutant, file: `packages/${mutant.file}` }];
-  return sim.bundle({ guest: GUEST, patches: [...own, ...THRESHOLD_PATCHES, ...LAG_PATCHES] });
+  return [...own, ...THRESHOLD_PATCHES, ...LAG_PATCHES];
+}
+
+/** Bundles the product with the workloads and faults. */
+export function build(mutant: Mutant | null): Promise<Bundle> {
+  return sim.bundle({ guest: GUEST, patches: patchesOf(mutant) });
 }
 
 export function load(bundle: Bundle): RunSeed {

@@ -13,10 +13,13 @@ export interface SeedsOptions {
   /** Returns the next seed to run, or null if there is none. */
   readonly next: () => number | null;
   readonly onOutcome: (outcome: Outcome) => void;
+  /** Abandons the seeds that are running, even one that is caught in a loop. */
+  readonly signal?: AbortSignal;
 }
 
 /** Runs seeds in `jobs` threads, each of which runs one simulation at a time. */
-export async function runSeeds({ bundle, jobs, next, onOutcome, overrides }: SeedsOptions): Promise<void> {
+export async function runSeeds(options: SeedsOptions): Promise<void> {
+  const { bundle, jobs, next, onOutcome, overrides, signal } = options;
   const work = async (): Promise<void> => {
     const worker = new Worker(new URL("./worker.js", import.meta.url), {
       workerData: { bundle, overrides },
@@ -25,11 +28,13 @@ export async function runSeeds({ bundle, jobs, next, onOutcome, overrides }: See
     try {
       for (let seed = next(); seed !== null; seed = next()) {
         worker.postMessage(seed);
-        const [outcome] = await once(worker, "message").catch((cause: unknown) => {
+        const [outcome] = await once(worker, "message", { signal }).catch((cause: unknown) => {
           throw new Error(`seed ${seed} has ended its thread`, { cause });
         });
         onOutcome(outcome as Outcome);
       }
+    } catch (error) {
+      if (signal?.aborted !== true) throw error;
     } finally {
       await worker.terminate();
     }

@@ -1,0 +1,119 @@
+// `npm run mutants whole`
+import { randomInt } from "node:crypto";
+import { availableParallelism } from "node:os";
+import { ProgramError, UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
+import type { Mutant, Values } from "@raftkv/kit";
+import type { Bundle } from "@raftkv/kit/sim";
+import { build, load } from "./build.js";
+import type { RunSeed } from "./build.js";
+import type { Outcome, Overrides } from "./outcome.js";
+import { MUTANTS } from "./patches/mutants/all.js";
+import { runSeeds } from "./pool.js";
+
+/** The seeds draw their own workloads and faults, so no scenario is fitted to a mutant. */
+const PLAIN: Overrides = { workloads: [], faults: [] };
+const EXIT_MISFIT = 3;
+
+const OPTIONS = {
+  only: option.list("only the mutants of these rules, or with this text in their descriptions", []),
+  from: option.integer("the first seed (default: a random one)", null, 0, 2 ** 31),
+  seconds: option.integer("the time after which a mutant has survived", 600, 1, 86_400),
+  jobs: option.integer("threads", availableParallelism(), 1, 64),
+};
+
+type Options = Values<typeof OPTIONS>;
+
+interface Search {
+  readonly from: number;
+  readonly seconds: number;
+  readonly jobs: number;
+  readonly runUnmutated: RunSeed;
+  /** The seeds that fail without a mutant too. They catch nothing, and they fail the command. */
+  readonly brokenSeeds: Set<number>;
+}
+
+const firstLineOf = ({ failure }: Outcome): string => failure?.split("\n")[0]?.slice(0, 200) ?? "";
+
+/** Runs the seeds from `from` on, and returns the first that fails, or null if the time runs out. */
+async function firstFailure(
+  bundle: Bundle,
+  from: number,
+  { brokenSeeds, jobs }: Search,
+  untilMs: number,
+): Promise<Outcome | null> {
+  const over = new AbortController();
+  const { signal } = over;
+  const timer = setTimeout(() => over.abort(), Math.max(0, untilMs - performance.now()));
+  let failed: Outcome | null = null;
+  let seed = from;
+  await runSeeds({
+    bundle,
+    overrides: PLAIN,
+    jobs,
+    signal,
+    next: () => (signal.aborted ? null : seed++),
+    onOutcome(outcome) {
+      if (outcome.failure === null || brokenSeeds.has(outcome.seed)) return;
+      failed ??= outcome;
+      over.abort();
+    },
+  }).finally(() => clearTimeout(timer));
+  return failed;
+}
+
+/** Prints the mutant's verdict, and returns whether a seed has caught it. */
+async function hunt(mutant: Mutant, search: Search): Promise<boolean> {
+  const { brokenSeeds, from, runUnmutated, seconds } = search;
+  const title = `${mutant.rule} ${mutant.says}`;
+  const bundle = await build(mutant).catch((error: unknown) => {
+    throw new ProgramError(`${title}: ${(error as Error).message}`, EXIT_MISFIT);
+  });
+  const beganMs = performance.now();
+  const untilMs = beganMs + seconds * 1000;
+  for (
+    let failed = await firstFailure(bundle, from, search, untilMs);
+    failed !== null;
+    failed = await firstFailure(bundle, failed.seed + 1, search, untilMs)
+  ) {
+    const { seed } = failed;
+    const tookSeconds = Math.round((performance.now() - beganMs) / 1000);
+    // The bundler checks no types, so a name that the source has lost shows only now.
+    if (firstLineOf(failed).startsWith("ReferenceError"))
+      throw new ProgramError(`${title}: ${firstLineOf(failed)}`, EXIT_MISFIT);
+    const unmutated = await runUnmutated(seed, PLAIN);
+    if (unmutated.failure === null) {
+      log(`${title}: seed ${seed} after ${tookSeconds} s: ${firstLineOf(failed)}`);
+      log(`  again: ${commandOf("sim", { whole: true, seed, mutant: mutant.says })}`);
+      return true;
+    }
+    brokenSeeds.add(seed);
+    log(`seed ${seed} fails without a mutant: ${firstLineOf(unmutated)}`);
+  }
+  log(`${title}: survives ${seconds} s`);
+  return false;
+}
+
+async function run(options: Options): Promise<boolean> {
+  const { jobs, only, seconds } = options;
+  const chosen = MUTANTS.filter(
+    ({ rule, says }) => only.length === 0 || only.some((part) => rule === part || says.includes(part)),
+  );
+  if (chosen.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
+  const from = options.from ?? randomInt(1, 2 ** 30);
+  log(`again: ${commandOf("mutants whole", { ...options, from })}`);
+  const brokenSeeds = new Set<number>();
+  const search = { from, seconds, jobs, brokenSeeds, runUnmutated: load(await build(null)) };
+  let killed = 0;
+  for (const mutant of chosen) if (await hunt(mutant, search)) killed += 1;
+  if (brokenSeeds.size > 0) log(`these seeds fail without a mutant: ${[...brokenSeeds].join(", ")}`);
+  log(`${chosen.length} mutants, ${killed} killed`);
+  return killed === chosen.length && brokenSeeds.size === 0;
+}
+
+process.exitCode = await runProgram({
+  name: "mutants whole",
+  about: `Plants bugs in the product one by one, and simulates whole nodes with random seeds until a seed fails that passes
+without the bug. Exits with ${EXIT_MISFIT} if a mutant does not apply.`,
+  options: OPTIONS,
+  run,
+});

@@ -1,0 +1,49 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { byTier, givenSeed } from "@raftkv/kit";
+import { expect } from "chai";
+
+/** The long tier runs for about a minute. The seeds are fixed, so a failure comes from a change of the code. */
+const SEEDS = byTier(3, 60);
+const REPEATED = byTier(1, 8);
+
+interface Run {
+  readonly code: unknown;
+  readonly output: string;
+}
+
+function run(program: string, ...args: readonly (string | number)[]): Promise<Run> {
+  const path = fileURLToPath(new URL(program, import.meta.url));
+  return new Promise((resolve) => {
+    execFile(process.execPath, [path, ...args.map(String)], (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: stdout + stderr }),
+    );
+  });
+}
+
+const runSeeds = (from: number, count: number): Promise<Run> =>
+  run("main.js", "--whole", "--from", from, "--seeds", count, "--jobs", 1, "--traces");
+const tracesOf = ({ output }: Run): string[] => output.match(/(?<=^seed \d+ trace )\w+$/gm) ?? [];
+
+describe("The simulator of whole nodes", () => {
+  const from = givenSeed() ?? 1;
+  let first: Run;
+
+  before(async () => {
+    first = await runSeeds(from, SEEDS);
+  });
+
+  it(`finds no fault in ${SEEDS} seeds from ${from} on`, () => {
+    expect(first.code, first.output).to.equal(0);
+    expect(first.output).to.include(`${SEEDS} seeds, ${SEEDS} passed, 0 failed`);
+  });
+
+  it("gives each seed a trace of its own", () => {
+    expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
+  });
+
+  it("gives a seed the same trace in another process, whether or not other seeds ran before it", async () => {
+    const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
+    expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));
+  });
+});
