@@ -22,7 +22,7 @@ export function lightSection(results: LightResults): string {
   const { failures, kubernetes, quick, rounds } = results;
   if (quick) throw new UsageError("light.json comes from a run with --quick");
   if (failures.length > 0) throw new UsageError(`light.json records a failure: ${failures[0]}`);
-  const note = `Medians of ${rounds} rounds, with their range${kubernetes === null ? "" : `. ${kubernetes}`}.`;
+  const note = `Medians of ${rounds} rounds, with their range; the start is timed for every load${kubernetes === null ? "" : `. ${kubernetes}`}.`;
   return `${markdownTable(lightTable(results))}\n${note}`;
 }
 

@@ -141,7 +141,7 @@ async function load(settings: Settings, cgroup: Cgroup | null): Promise<number> 
 process.exitCode = await runProgram({
   name: "check memory",
   about: `Sends one node single appends to a stream that keeps ${KEPT_RECORDS} records, then puts keys that expire, then kills and
-restarts the node (S15). The node runs in a cgroup (v1) with the limit, and must not be killed. Where no cgroup can be made,
+restarts the node. The node runs in a cgroup (v1) with the limit, and must not be killed. Where no cgroup can be made,
 the node is told of the limit, and the peak of its resident memory must stay below it.`,
   options: {
     appends: option.integer("appends of one record", 3_000_000, 0, 1_000_000_000),
