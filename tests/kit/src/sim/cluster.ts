@@ -31,6 +31,8 @@ export class SimulatedCluster {
   /** Each member's settings, which its next start uses. */
   readonly settings = new Map<string, RawNodeOptions>();
   parts: NodeParts;
+  /** The user and password that `connect` gives to its clients. */
+  login: Pick<ConnectOptions, "user" | "password"> = {};
   /** Is told when a node's process ends by itself with an error. By default, any error but REMOVED fails the run. */
   onFailed: (name: string, error: unknown) => void = (_name, error) => {
     if ((error as { readonly code?: unknown }).code !== "REMOVED") this.world.fail(error);
@@ -143,7 +145,7 @@ export class SimulatedCluster {
   }
 
   connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
-    return this.product.client.connect({ endpoints: this.endpoints, ...options });
+    return this.product.client.connect({ endpoints: this.endpoints, ...this.login, ...options });
   }
 
   /** Runs `act` in a node's process. @throws {Error} the node does not run, or ends first. */

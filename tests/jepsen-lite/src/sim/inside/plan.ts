@@ -5,7 +5,7 @@ import type { Machine, SimulatedClusterOptions, World } from "@raftkv/kit/sim";
 import type { Overrides } from "../outcome.js";
 import { FAULTS } from "./faults/all.js";
 import type { Fault } from "./faults/fault.js";
-import { WORKLOADS } from "./workloads/all.js";
+import { WORKLOADS, compatible } from "./workloads/all.js";
 import type { Workload } from "./workloads/workload.js";
 
 const KIB = 1024;
@@ -31,7 +31,7 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
   const drawn = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
-  const workloads = named(WORKLOADS, overrides.workloads) ?? drawn;
+  const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
   const faults = drawFaults(random, workloads);
   return {
     cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
@@ -82,6 +82,7 @@ function drawSettings(random: Random): Record<string, string | number> {
     snapshotBytesPerSecond: random.pick([64, 4096]) * KIB,
     snapshotIdleMs: random.pick([1_000, 10_000]),
     maxInflightRequests: random.pick([2, 1_024, 1_024]),
+    ticketTtlMs: random.pick([2_000, 3_600_000]),
     watchProgressMs: random.pick([200, 30_000]),
     requestTimeoutMs: random.pick([1_000, 5_000]),
     clientSilenceMs: random.pick([3_000, 30_000]),

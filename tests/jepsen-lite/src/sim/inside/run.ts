@@ -3,8 +3,8 @@
 import { until } from "@raftkv/kit";
 import { SimulatedCluster, World, pause } from "@raftkv/kit/sim";
 import type { Line, Product } from "@raftkv/kit/sim";
-import { Load } from "../../run/load.js";
 import type { Outcome, Overrides } from "../outcome.js";
+import { SimulatedLoad } from "./clients.js";
 import { last } from "./faults/fault.js";
 import type { Scene } from "./faults/fault.js";
 import { Operator } from "./operator.js";
@@ -30,6 +30,7 @@ export async function runSeed(
   const plan = drawPlan(random.fork(), overrides);
   for (const [, set] of product.variables) set(random.fraction());
   const cluster = new SimulatedCluster(world, product, plan.cluster);
+  cluster.login = plan.workloads[0]?.login ?? {};
   drawNetwork(world, random);
   for (const machine of cluster.machines.values()) drawMachine(machine, random, plan);
   const operator = new Operator(cluster, plan, random.fork());
@@ -47,11 +48,12 @@ export async function runSeed(
   let failure: string | null = null;
   try {
     await world.run(cluster.driver, async () => {
-      const load = new Load(() => cluster.endpoints, 0);
+      const load = new SimulatedLoad(cluster, random.fork());
       const isAlone = plan.workloads.length === 1;
       await play({ cluster, isAlone, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
         () => (operations = load.spans.length),
       );
+      load.checkDeadlines();
     });
   } catch (error) {
     failure = product.locate((error as Error).stack ?? String(error));

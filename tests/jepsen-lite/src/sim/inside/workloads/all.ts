@@ -1,9 +1,19 @@
 import { WORKLOADS as REAL } from "../../../run/workloads/all.js";
 import { reads } from "./reads/reads.js";
+import { keeper } from "./keeper.js";
+import { users } from "./users/users.js";
 import type { Workload } from "./workload.js";
 
 /** The `etcd` workload needs Node's HTTP/2 client, and a heavy workload needs more data than a short run has. */
 export const WORKLOADS: readonly Workload[] = [
   ...REAL.filter(({ isHeavy, name }) => name !== "etcd" && isHeavy !== true),
   reads,
+  users,
+  keeper,
 ];
+
+/** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */
+export function compatible(drawn: readonly Workload[]): readonly Workload[] {
+  if (!drawn.includes(users)) return drawn;
+  return [users, ...drawn.filter((other) => other === keeper || REAL.some((real) => real === other))];
+}

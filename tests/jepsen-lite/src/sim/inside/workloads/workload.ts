@@ -15,6 +15,8 @@ export interface Workload {
   readonly name: string;
   /** The faults that most runs with this workload have, because they lead to the branches that it tests. */
   readonly faults?: readonly string[];
+  /** A workload that turns authentication on names the login that all other clients of the run then use. */
+  readonly login?: SimulatedCluster["login"];
   start(stage: Stage): Promise<void>;
   finish?(stage: Stage, client: Client): Promise<void>;
   judge(history: readonly Operation[]): Judgement;

@@ -1,0 +1,46 @@
+import type { Client, ConnectOptions } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { Load } from "../../run/load.js";
+
+/** The clients' process never stands still, so a call may overrun its deadline only by a few turns of the event loop. */
+const LATE_MS_MAX = 20;
+/** A lock request that gives up waits half a second for its lease to be revoked. */
+const LEAVING_MS = 500;
+/** These calls have a deadline for each page or attempt, or run the caller's code. */
+const UNTIMED = new Set(["getRange", "stm", "withLock"]);
+
+/** A load whose clients have the cluster's login and settings that the seed draws. */
+export class SimulatedLoad extends Load {
+  readonly #cluster: SimulatedCluster;
+  readonly #random: Random;
+
+  constructor(cluster: SimulatedCluster, random: Random) {
+    super(() => cluster.endpoints, 0);
+    this.#cluster = cluster;
+    this.#random = random;
+  }
+
+  /** A client with its own timeout keeps the defaults, because its workload may rely on getting every answer. */
+  override client(options: Partial<ConnectOptions> = {}): Promise<Client> {
+    const drawn = options.timeoutMs === undefined ? drawSettings(this.#random) : {};
+    return super.client({ ...this.#cluster.login, ...drawn, ...options });
+  }
+
+  /** @throws {Error} a call has ended after its deadline. */
+  checkDeadlines(): void {
+    for (const { dueMs, endMs, name, timeoutMs } of this.deadlines.overdue) {
+      if (UNTIMED.has(name) || endMs - dueMs <= LATE_MS_MAX + (name === "lock" ? LEAVING_MS : 0)) continue;
+      throw new Error(`a ${name} with ${timeoutMs} ms has ended ${Math.round(endMs - dueMs)} ms too late`);
+    }
+  }
+}
+
+/** Some clients have no session, or one so short that a fault can end it. */
+function drawSettings(random: Random): Partial<ConnectOptions> {
+  return {
+    sessions: random.chance(0.9),
+    sessionTtlMs: random.pick([500, 2_000, 60_000, 60_000]),
+    silenceTimeoutMs: random.pick([500, 2_500]),
+  };
+}

@@ -1,0 +1,53 @@
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const DISPATCHER = "client/src/requests/dispatcher.ts";
+
+export const CLIENT_MUTANTS: readonly Mutant[] = [
+  mutant("C1", "a write without a session is resent after its connection broke", DISPATCHER, [
+    "if (request.isRepeatable) this.#resend(request);",
+    "if (!request.ended) this.#resend(request);",
+  ]),
+  mutant("C1", "a resent write forgets that its first copy may have been applied", DISPATCHER, [
+    "request.hasLostReply ||= request.call.isWrite;",
+    "",
+  ]),
+  mutant("F3", "a write gets a new number when it moves to a new leader", DISPATCHER, [
+    "if (!request.call.isWrite) request.id = 0;",
+    "if (request.chain === null) request.id = 0;",
+  ]),
+  mutant("F3", "a write whose reply was lost is resent in a new session", "client/src/requests/retry.ts", [
+    'if (state.hasLostReply) return { kind: "unknown" };',
+    "",
+  ]),
+  mutant("F3", "a session forgets the result of its oldest unanswered write", "fsm/src/state/sessions.ts", [
+    "const first = results.get(number);",
+    "const first = number > answeredBelow ? results.get(number) : null;",
+  ]),
+  mutant("F3", "a batch is applied although its predecessor has not arrived", "fsm/src/state/sessions.ts", [
+    "if (predecessor >= answeredBelow && !results.has(predecessor)) {",
+    "if (predecessor > answeredBelow && !results.has(predecessor)) {",
+  ]),
+  mutant("F6", "a watch that moves resumes at the new node's revision", "client/src/watch/watch-feed.ts", [
+    "if (this.nextRevision === 0) this.nextRevision = revision + 1;",
+    "this.nextRevision = Math.max(this.nextRevision, revision + 1);",
+  ]),
+  mutant("F6", "only the first watch of a broken connection moves", "client/src/watch/watch-set.ts", [
+    "      this.#unregister(watch);\n      this.#register(watch);\n",
+    "      this.#unregister(watch);\n      return this.#register(watch);\n",
+  ]),
+  mutant("F5", "a lease's time counts from the reply to its keep-alive", "client/src/lease-keeper.ts", [
+    "this.#answered(leases, sentAt,",
+    "this.#answered(leases, performance.now(),",
+  ]),
+  mutant(
+    "F5",
+    "a waiter takes the lock when the waiter before it gives up",
+    "client/src/recipes/candidate.ts",
+    ["      signal.throwIfAborted();\n", "      return signal.throwIfAborted();\n"],
+  ),
+  mutant("C1", "a short deadline waits for the timer of a longer one", "client/src/requests/timeouts.ts", [
+    "if (item.dueAt < this.#armedFor)",
+    "if (this.#timer === null)",
+  ]),
+];

@@ -1,0 +1,45 @@
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+export const USER_MUTANTS: readonly Mutant[] = [
+  mutant("A5", "a new password leaves the old logins valid", "fsm/src/auth/users.ts", [
+    "this.#byNumber.delete(this.#byName.get(user.name)?.number ?? 0);",
+    "this.#byNumber.delete(user.number);",
+  ]),
+  mutant("A2", "a checkpoint stores the users of the checkpoint before", "fsm/src/auth/users.ts", [
+    "    this.#piece = null;\n",
+    "",
+  ]),
+  mutant("A3", "only the first branch of a transaction is authorized", "fsm/src/auth/rights.ts", [
+    "for (const op of txn.else)",
+    "for (const op of txn.then)",
+  ]),
+  mutant(
+    "A4",
+    "a user who has passed a lease's check passes it for keys attached later",
+    "fsm/src/auth/authorize-entry.ts",
+    ["state.leaseGuard.attaching(op.lease, op.key);", ""],
+  ),
+  mutant(
+    "A2",
+    "the retry of an applied write is denied after a revocation",
+    "fsm/src/auth/authorize-entry.ts",
+    ['if (kept.kind === "refused") return denial;', 'if (kept.kind !== "notKept") return denial;'],
+  ),
+  mutant("A3", "a range read is authorized by its first key", "node/src/auth/authorize.ts", [
+    "rights.toRead(request.range)",
+    "rights.toReadKey(request.range.start)",
+  ]),
+  mutant("A5", "a password is checked without catching up with the leader", "node/src/auth/authority.ts", [
+    "if (this.#caughtUp.fromMs < arrivedMs)",
+    "if (!this.#wasCurrent)",
+  ]),
+  mutant("A2", "a member that has waited in vain counts as caught up", "node/src/auth/authority.ts", [
+    "refused: (isLate) => over(false, isLate),",
+    "refused: (isLate) => over(isLate),",
+  ]),
+  mutant("A2", "a watch gets the batch that revokes its permission", "node/src/service/watch/watches.ts", [
+    "      this.#endDenied();\n      if (first",
+    "      if (first",
+  ]),
+];
