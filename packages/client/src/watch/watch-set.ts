@@ -171,8 +171,9 @@ export class WatchSet implements WatchRegistry {
     const address = watch.connection?.address ?? "the node";
     watch.connection = null; // the node has already dropped the watch
     this.#unregister(watch);
-    // Registering again triggers a login, and ends the watch if the login fails.
-    if (refusal.code === "UNAUTHENTICATED") this.#register(watch);
+    // A lagging node also ends a watch at a revocation that has since been undone. Registering again makes the node
+    // catch up, triggers a login if one is needed, and ends the watch if the denial still holds (A2).
+    if (refusal.code === "UNAUTHENTICATED" || refusal.code === "PERMISSION_DENIED") this.#register(watch);
     else this.#refused(watch, refusalError(refusal, address));
   }
 

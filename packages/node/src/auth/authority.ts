@@ -132,8 +132,11 @@ export class Authority implements Authenticator {
     const known = this.users();
     if (known === null) return this.noUsers();
     const arrivedMs = performance.now();
+    let isCurrent = false;
     const users = async (): Promise<UsersView> => {
       if (this.#caughtUp.fromMs < arrivedMs) await this.catchUp();
+      // A catch-up that ends during the hashing says nothing about the users against which the password is checked.
+      isCurrent = this.isConfirmed;
       return this.users() ?? known;
     };
     const request = { address, name: storedName(name), connection: base, isWanted };
@@ -146,7 +149,7 @@ export class Authority implements Authenticator {
     if (!this.enabled) return new Login(address, 0);
     // People sometimes type their password as the name, so the audit log shows only the names of existing users.
     this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
-    return this.#caughtUp.isConfirmed || !fits ? WRONG_PASSWORD : NOT_CURRENT;
+    return isCurrent || !fits ? WRONG_PASSWORD : NOT_CURRENT;
   }
 
   /** Builds the reply to a login. It includes a new ticket unless the login is based on a certificate. */

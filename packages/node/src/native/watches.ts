@@ -8,6 +8,7 @@ import {
 } from "@raftkv/protocol";
 import type { EncodedEvent, PackedFrame, WatchCancelRequest, WatchRequest } from "@raftkv/protocol";
 import type { Authority } from "../auth/authority.js";
+import { BEHIND } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { AnsweredWrites } from "../service/forward/answered-writes.js";
 import { expiryOf } from "../service/time-left.js";
@@ -23,7 +24,7 @@ export interface NativeSink extends EventSink, Pick<Requester, "closed" | "answe
 }
 
 export interface NativeWatchesOptions {
-  readonly authority: Pick<Authority, "catchUp">;
+  readonly authority: Pick<Authority, "catchUp" | "isConfirmed">;
   readonly watches: Watches;
   readonly replay: AnsweredWrites["replay"];
   readonly limits: { readonly watchesPerConnection: number };
@@ -43,14 +44,14 @@ export class NativeWatches {
   /**
    * Opens or cancels a watch. A request to open a watch waits in two cases:
    * - If the watch would be denied, this member first catches up with the leader. Its permissions may be outdated, and
-   *   clients treat a denial as final.
+   *   clients treat a denial as final. Unless a leader confirms the catch-up, the refusal is a retryable one.
    * - If the watch starts now (`fromRevision` is 0), a restarted member first replays its log. Otherwise the watch
    *   would deliver the replayed writes as new events.
    *
    * The connection's later watch requests wait as well, so that they stay in order.
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
-    const { authority, onFailed, watches } = this.#options;
+    const { onFailed, watches } = this.#options;
     const before = this.#waiting.get(sink);
     const isDenied = (): boolean =>
       request.op === Op.watch && watches.denialOf(request.range, sink.login) !== null;
@@ -60,7 +61,7 @@ export class NativeWatches {
       this.#serveNow(request, sink);
       return;
     }
-    const served: Promise<void> = Promise.all([before, isDenied() ? authority.catchUp() : null, replay])
+    const served: Promise<void> = Promise.all([before, isDenied() ? this.#catchUp() : BEHIND, replay])
       .then(([, behind, late]) => {
         if (this.#waiting.get(sink) === served) this.#waiting.delete(sink);
         if (late !== null) return sink.refused(request.requestId, late);
@@ -69,6 +70,12 @@ export class NativeWatches {
       })
       .catch(onFailed);
     this.#waiting.set(sink, served);
+  }
+
+  async #catchUp(): Promise<RequestRefusal | null> {
+    const { authority } = this.#options;
+    await authority.catchUp();
+    return authority.isConfirmed ? null : BEHIND;
   }
 
   #serveNow(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {

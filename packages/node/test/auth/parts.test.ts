@@ -5,6 +5,7 @@ import { until } from "@raftkv/kit";
 import { Op, expiryListReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
+import { Authority } from "../../dist/auth/authority.js";
 import { checkSettings } from "../../dist/auth/changes.js";
 import type { ChangeContext } from "../../dist/auth/changes.js";
 import { ANONYMOUS } from "../../dist/auth/login.js";
@@ -175,6 +176,34 @@ describe("a listing of expiring keys (A2)", () => {
     const request = { op: Op.expiryList, requestId: 1, deadlineMs: 0, after: null } as const;
     const reply = await listingReply(request, data as never, undefined, { isWanted: () => true } as never);
     expect([rounds, reply]).to.deep.equal([2, expiryListReply(1, [], null)]);
+  });
+});
+
+describe("a wrong password at a member without a leader (A5)", () => {
+  it("is not final if the member finds its leader only while it hashes the password", async () => {
+    const group = {
+      hasData: true,
+      leader: null as object | null,
+      read: ({ granted }: { granted(): void }) => granted(),
+    };
+    const named = (name: string): User | null => {
+      group.leader = {};
+      void authority.catchUp();
+      return USERS.named(name);
+    };
+    const authority = new Authority({
+      options: { logRepeatMs: 1_000, maxWaitingLogins: 1, passwordCost: 1, ticketTtlMs: 1_000 },
+      logger: pino({ level: "silent" }),
+      users: () => ({ ...USERS, named }),
+      serving: () => ({ group }),
+    } as never);
+    const logIn = () => authority.ofPassword(ANONYMOUS, ANN.name, Buffer.from("newer"), () => true);
+    try {
+      expect(await logIn()).to.include({ code: "UNAVAILABLE" });
+      expect(await logIn()).to.include({ code: "LOGIN_FAILED" });
+    } finally {
+      authority.close();
+    }
   });
 });
 
