@@ -22,42 +22,51 @@ interface Follower {
   count: number | null;
 }
 
-/** The followers and the acknowledged revisions of the current run. */
-let run: { readonly followers: Follower[]; readonly revisions: number[] };
+interface Run {
+  readonly followers: Follower[];
+  /** The revisions of the acknowledged counts. */
+  readonly revisions: number[];
+}
+
+const RUNS = new WeakMap<Stage["load"], Run>();
 
 export const keeper: Workload = {
   name: NAME,
   faults: ["client-link"],
   async start(stage) {
     const { load, pauseMs, random } = stage;
-    run = { followers: [], revisions: [] };
+    const run: Run = { followers: [], revisions: [] };
+    RUNS.set(load, run);
     const { endpoints } = load;
     const client = await load.client(random.chance(0.5) ? {} : { endpoints: [random.pick(endpoints)] });
     const [writer, process] = [await load.client(), load.newProcess()];
     load.loop(random, pauseMs / 2, async () => {
-      if (run.followers.length < WATCHES && random.chance(0.2)) follow(stage, client, random.fork());
+      if (run.followers.length < WATCHES && random.chance(0.2)) follow(stage, run, client, random.fork());
       // Short deadlines beside long ones make the client order its timers.
       const timeoutMs = random.pick([20, 300, 3_000]);
-      await load.ask(`${NAME}/count`, process, { op: "read", key: NAME }, () => count(writer, timeoutMs));
+      await load.ask(`${NAME}/count`, process, { op: "read", key: NAME }, () =>
+        count(run, writer, timeoutMs),
+      );
     });
     for (let at = 0; at < HOLDERS; at += 1) {
       const own = random.fork();
       load.loop(own, pauseMs, () => hold(stage, client, writer, own));
     }
   },
-  async finish(_stage, client) {
+  async finish({ load }, client) {
+    const run = RUNS.get(load) as Run;
     const started = await Promise.all(run.followers.map(({ watch }) => watch.started));
-    const { value } = await count(client);
+    const { value } = await count(run, client);
     const isComplete = ({ count: seen, watch }: Follower): boolean =>
       (seen ?? 0) >= value || watch.endReason === "failed";
     await until(`the watches from ${started.join()} reach count ${value}`, () =>
       run.followers.every(isComplete),
     );
   },
-  judge: (history) => judgement(history, true, `${run.followers.length} watches`, [], []),
+  judge: (history) => judgement(history, true, "checked during the run", [], []),
 };
 
-async function count(client: Client, timeoutMs?: number): Promise<{ readonly value: number }> {
+async function count(run: Run, client: Client, timeoutMs?: number): Promise<{ readonly value: number }> {
   const { results, revision } = await client
     .txn()
     .then(...COUNTERS.map((key) => increment(key)))
@@ -67,7 +76,7 @@ async function count(client: Client, timeoutMs?: number): Promise<{ readonly val
 }
 
 /** Starts a watch that must deliver both counters together, with every count from its start to the end of the run (F6). */
-function follow({ cluster, pauseMs }: Stage, client: Client, random: Random): void {
+function follow({ cluster, pauseMs }: Stage, run: Run, client: Client, random: Random): void {
   // A slow reader with a tiny queue makes the watch pause and register again.
   const isSlow = random.chance(0.4);
   const watch = client.watch({ prefix: "keeper/count/" }, isSlow ? { maxQueuedBytes: 1_000 } : {});
