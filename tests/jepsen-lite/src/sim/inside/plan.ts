@@ -84,6 +84,8 @@ function drawSettings(random: Random): Record<string, string | number> {
     maxInflightRequests: random.pick([2, 1_024, 1_024]),
     ticketTtlMs: random.pick([2_000, 3_600_000]),
     watchProgressMs: random.pick([200, 30_000]),
+    etcdProgressMs: random.pick([100, 500]),
+    etcdRequestBytes: random.pick([1, 1024]) * KIB,
     requestTimeoutMs: random.pick([1_000, 5_000]),
     clientSilenceMs: random.pick([3_000, 30_000]),
   };

@@ -13,6 +13,12 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["node/src/group/replica/applier.ts", "ANSWER_BYTES_MAX", 1, 512],
   ["node/src/group/replica/applier.ts", "LAZY_BATCH_ENTRIES", 2, 8],
   ["node/src/group/unapplied-entries.ts", "DECODE_BYTES_MAX", 1, 256],
+  ["node/src/service/forward/forwarder.ts", "SESSION_TTL_MS", 1_000, 1_000, 3_000],
+  ["node/src/service/forward/forwarder.ts", "FRAME_BYTES", 1, 100],
+  ["node/src/service/forward/forward-connection.ts", "FRAME_BYTES", 1, 100],
+  ["etcd/src/kv/range-scan.ts", "PAGE_KEYS", 1, 3],
+  ["etcd/src/watch/watch-stream.ts", "SPLIT_EVENTS_MAX", 1, 4],
+  ["etcd/src/watch/watch-stream.ts", "HISTORY_EVENTS", 1, 8],
 ];
 
 /** Turns each constant into a variable that a number in [0, 1) sets. Half of all numbers keep the real value. */

@@ -3,6 +3,7 @@ import { isIP, isIPv6 } from "node:net";
 import * as fsPromises from "./fs-promises.js";
 import * as fs from "./fs.js";
 import * as http from "./http.js";
+import * as http2 from "./http2.js";
 import { Level } from "./level.js";
 import { AsyncLocalStorage, SimulatedDate, crypto, os, pino, simulatedProcess } from "./others.js";
 import * as timers from "./timers.js";
@@ -33,7 +34,7 @@ export const STAND_INS: Readonly<Record<string, object>> = {
   "node:fs": fs,
   "node:fs/promises": fsPromises,
   "node:http": http,
-  "node:http2": {},
+  "node:http2": http2,
   "node:https": {},
   "node:net": { isIP, isIPv6 },
   "node:os": os,
@@ -49,6 +50,7 @@ export const STAND_INS: Readonly<Record<string, object>> = {
 };
 
 export const GLOBALS = {
+  AbortSignal: timers.abortSignals,
   Date: SimulatedDate,
   process: simulatedProcess,
   performance: timers.performance,

@@ -91,3 +91,13 @@ export const promises = {
   scheduler: { wait },
   setTimeout: (ms: number, _value?: undefined, options?: WaitOptions): Promise<void> => wait(ms, options),
 };
+
+/** Stands in for the static methods of `AbortSignal`. */
+export const abortSignals = {
+  any: (signals: AbortSignal[]): AbortSignal => AbortSignal.any(signals),
+  timeout(ms: number): AbortSignal {
+    const controller = new AbortController();
+    setTimeout(() => controller.abort(), ms);
+    return controller.signal;
+  },
+};

@@ -105,6 +105,13 @@ export class Socket extends EventEmitter {
     return this;
   }
 
+  /** Corking only saves system calls, so the writes stay separate packets. */
+  cork(): void {}
+
+  uncork(): void {}
+
+  setNoDelay(): void {}
+
   pause(): this {
     this.#isPaused = true;
     return this;

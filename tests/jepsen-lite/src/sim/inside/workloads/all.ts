@@ -1,12 +1,14 @@
 import { WORKLOADS as REAL } from "../../../run/workloads/all.js";
+import { etcdModel } from "./etcd/etcd-model.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { users } from "./users/users.js";
 import type { Workload } from "./workload.js";
 
-/** The `etcd` workload needs Node's HTTP/2 client, and a heavy workload needs more data than a short run has. */
+/** A heavy workload needs more data than a short run has. */
 export const WORKLOADS: readonly Workload[] = [
-  ...REAL.filter(({ isHeavy, name }) => name !== "etcd" && isHeavy !== true),
+  ...REAL.filter(({ isHeavy }) => isHeavy !== true),
+  etcdModel,
   reads,
   users,
   keeper,

@@ -1,7 +1,13 @@
 // Deliberate bugs that random seeds must find. `file` is a path below `packages`.
 import type { Mutant } from "@raftkv/kit";
 import { CLIENT_MUTANTS } from "./clients.js";
+import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { READ_MUTANTS } from "./reads.js";
 import { USER_MUTANTS } from "./users.js";
 
-export const MUTANTS: readonly Mutant[] = [...CLIENT_MUTANTS, ...READ_MUTANTS, ...USER_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [
+  ...FORWARDING_MUTANTS,
+  ...CLIENT_MUTANTS,
+  ...READ_MUTANTS,
+  ...USER_MUTANTS,
+];

@@ -1,0 +1,20 @@
+// etcd's API at every member, judged field by field (C10, E1, E2).
+import type { Load } from "../../../../run/load.js";
+import { judgement } from "../../../../run/workloads/workload.js";
+import type { Workload } from "../workload.js";
+import { Clients, NAME } from "./clients.js";
+
+const CLIENTS = new WeakMap<Load, Clients>();
+
+export const etcdModel: Workload = {
+  name: NAME,
+  faults: ["lane", "delay", "kill", "reset", "transfer"],
+  async start(stage) {
+    const clients = new Clients(stage);
+    CLIENTS.set(stage.load, clients);
+    clients.start();
+  },
+  finish: ({ load }) => (CLIENTS.get(load) as Clients).finish(),
+  // The clients throw at the first wrong answer, so only the summary is left.
+  judge: (history) => judgement(history, true, "all answers are the model's", [], []),
+};
