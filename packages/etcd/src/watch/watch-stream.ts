@@ -237,6 +237,9 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#byId.set(watch.id, watch);
     this.#byNumber.set(number, watch);
     if (startRevision > opened) this.#notStarted.add(watch);
+    // `opened` can be ahead of the store (C10), and no pending progress request may report an earlier revision (E2).
+    for (const [at, wanted] of this.#progressWanted.entries())
+      this.#progressWanted[at] = Math.max(wanted, opened);
     if (watch.wantsProgress) this.#host.wantsNotify(this);
     this.#answer({ header: member.header(opened), watch_id: watch.id, created: true });
   }

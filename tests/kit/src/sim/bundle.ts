@@ -46,6 +46,7 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
     export { hashWith } from ${source("packages/node/src/auth/passwords/scrypt.ts")};
     export { etcdApi } from ${source("packages/etcd/src/api/etcd-api.ts")};
+    export * as etcd from ${source("packages/etcd/src/index.ts")};
     export * as client from ${source("packages/client/src/index.ts")};
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   const build = await rolldown({

@@ -23,6 +23,8 @@ interface Exports<Guest> {
   readonly parseNodeOptions: typeof parseNodeOptions;
   readonly hashWith: (setting: string, password: Uint8Array) => string;
   readonly etcdApi: NonNullable<NodeParts["protocols"]>[number];
+  /** The exports of `@raftkv/etcd`. That package depends on the kit, so a test has to name the type itself. */
+  readonly etcd: unknown;
   readonly client: typeof ClientLibrary;
   readonly guest: Guest;
 }

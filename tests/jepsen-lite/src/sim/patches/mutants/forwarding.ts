@@ -69,4 +69,8 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "this.#answer({ header: member.header(revision), watch_id: watch.id });",
     "this.#answer({ header: member.header(), watch_id: watch.id });",
   ]),
+  mutant("E2", "a pending progress request reports a revision before a new watch", STREAM, [
+    "Math.max(wanted, opened);",
+    "wanted;",
+  ]),
 ];
