@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { rolldown } from "rolldown";
 import type { Plugin } from "rolldown";
 
+const COMPILED = /\/((?:packages|tests)\/[^/]+)\/dist\/(.*)\.js$/;
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
@@ -49,6 +49,8 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     export * as etcd from ${source("packages/etcd/src/index.ts")};
     export * as client from ${source("packages/client/src/index.ts")};
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
+  // Tests that only share a helper with simulated ones need not load the bundler.
+  const { rolldown } = await import("rolldown");
   const build = await rolldown({
     input: "\0entry",
     platform: "node",
@@ -82,7 +84,9 @@ function fromSources(entry: string, patches: readonly Patch[]): Plugin {
       if (name === "\0entry" || name.startsWith("/")) return name;
       if (!OURS.test(name) || name.startsWith("@raftkv/kit")) return { id: name, external: true };
       if (name.startsWith(".")) return join(importer ?? "", "..", name.replace(/\.js$/, ".ts"));
-      return (await this.resolve(name, importer))?.id.replace(/\/dist\/(.*)\.js$/, "/src/$1.ts") ?? null;
+      // In a mutant's copy of the checkout, the links in node_modules can lead back to the original packages.
+      const [, folder, path] = COMPILED.exec((await this.resolve(name, importer))?.id ?? "") ?? [];
+      return folder === undefined ? null : join(ROOT, folder, "src", `${path}.ts`);
     },
     load(id) {
       if (id === "\0entry") return entry;

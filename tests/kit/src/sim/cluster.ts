@@ -1,6 +1,9 @@
 import type { Client, ConnectOptions } from "@raftkv/client";
-import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode } from "@raftkv/node";
+import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode, Service } from "@raftkv/node";
+import { metricIn } from "../metric.js";
 import { until } from "../until.js";
+import { getPage } from "./modules/http.js";
+import type { Page } from "./modules/http.js";
 import type { Product } from "./product.js";
 import { Disk } from "./system/disk.js";
 import { Machine } from "./system/machine.js";
@@ -9,9 +12,10 @@ import { currentProcess } from "./system/world.js";
 import type { World } from "./system/world.js";
 
 export const CLIENT_PORT = 7401;
-const PEER_PORT = 7501;
-const DATA_DIR = "/data";
-const DEFAULTS = { insecure: true, walSegmentBytes: "64KiB", passwordCost: 1 };
+export const PEER_PORT = 7501;
+export const DATA_DIR = "/data";
+/** The simulated network has no TLS. */
+const DEFAULTS = { insecure: true, authWithoutPeerTls: true, walSegmentBytes: "64KiB", passwordCost: 1 };
 
 export interface SimulatedClusterOptions {
   /** The number of members, including witnesses. The default is three. */
@@ -19,6 +23,8 @@ export interface SimulatedClusterOptions {
   /** The last members are the witnesses. */
   readonly witnesses?: number;
   readonly settings?: RawNodeOptions;
+  /** Parts that only the named members get, such as `{ n2: { logFormat: 6 } }`. */
+  readonly partsOf?: Readonly<Record<string, NodeParts>>;
 }
 
 /** Whole nodes on simulated machines. Its methods are called from the driver, the process that also runs the clients. */
@@ -33,23 +39,27 @@ export class SimulatedCluster {
   parts: NodeParts;
   /** The user and password that `connect` gives to its clients. */
   login: Pick<ConnectOptions, "user" | "password"> = {};
+  /** The parts that override `parts` at a member's next start. */
+  readonly partsOf: Map<string, NodeParts>;
   /** Is told when a node's process ends by itself with an error. By default, any error but REMOVED fails the run. */
   onFailed: (name: string, error: unknown) => void = (_name, error) => {
     if ((error as { readonly code?: unknown }).code !== "REMOVED") this.world.fail(error);
   };
   readonly #common: RawNodeOptions;
   readonly #nodes = new WeakMap<Process, RunningNode>();
+  readonly #services = new WeakMap<Process, Service>();
 
   constructor(
     world: World,
     product: Product,
-    { nodes = 3, witnesses = 0, settings = {} }: SimulatedClusterOptions,
+    { nodes = 3, witnesses = 0, settings = {}, partsOf = {} }: SimulatedClusterOptions,
   ) {
     this.world = world;
     this.product = product;
     this.parts = { protocols: [product.etcdApi] };
+    this.partsOf = new Map(Object.entries(partsOf));
     this.#common = { ...DEFAULTS, ...settings };
-    this.driver = this.#newMachine("driver").spawn((error) => world.fail(error));
+    this.driver = this.newMachine("driver").spawn((error) => world.fail(error));
     const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     for (const [at, name] of names.entries())
       this.plan(name, { init: true, witness: at >= nodes - witnesses });
@@ -72,6 +82,10 @@ export class SimulatedCluster {
     return this.names.map((name) => this.endpoint(name));
   }
 
+  others(name: string): string[] {
+    return this.names.filter((other) => other !== name);
+  }
+
   machine(name: string): Machine {
     const machine = this.machines.get(name);
     if (machine === undefined) throw new Error(`there is no node ${name}`);
@@ -86,9 +100,17 @@ export class SimulatedCluster {
     return `${this.machine(name).address}:${PEER_PORT}`;
   }
 
+  /** Returns a machine with a new address, which belongs to no member. */
+  newMachine(name: string): Machine {
+    const { machines } = this.world.network;
+    const machine = new Machine(this.world, name, `10.0.0.${machines.size + 1}`);
+    machines.set(machine.address, machine);
+    return machine;
+  }
+
   /** Gives a member a new machine, without starting it. A member that is to join needs `{ join: true }`. */
   plan(name: string, settings: RawNodeOptions): Machine {
-    this.machines.set(name, this.#newMachine(name));
+    this.machines.set(name, this.newMachine(name));
     const addresses = { listenClient: this.endpoint(name), listenPeer: this.peer(name) };
     this.settings.set(name, { ...this.#common, name, dataDir: DATA_DIR, ...addresses, ...settings });
     return this.machine(name);
@@ -102,8 +124,13 @@ export class SimulatedCluster {
   launch(name: string): void {
     const options = this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
     const process = this.machine(name).spawn((error) => this.onFailed(name, error));
+    const { protocols = [], ...parts } = { ...this.parts, ...this.partsOf.get(name) };
+    const borrow = (service: Service): object => {
+      this.#services.set(process, service);
+      return {};
+    };
     const live = async (): Promise<void> => {
-      const node = await this.product.startNode(options, this.parts);
+      const node = await this.product.startNode(options, { ...parts, protocols: [...protocols, borrow] });
       this.#nodes.set(process, node);
       await node.ended;
       process.kill();
@@ -111,9 +138,19 @@ export class SimulatedCluster {
     process.post(() => void live().catch((error: unknown) => process.crash(error)));
   }
 
-  /** Starts the nodes, or all of them, and returns the leader's status once the cluster has settled. */
+  /** Starts a node that is expected to fail, and returns the error that ends it. */
+  async failureOf(name: string): Promise<Error> {
+    const { onFailed } = this;
+    let failure: Error | null = null;
+    this.onFailed = (which, error) => (which === name ? (failure = error as Error) : onFailed(which, error));
+    this.launch(name);
+    return until<Error>(`${name} fails`, () => failure).finally(() => (this.onFailed = onFailed));
+  }
+
+  /** Starts the named nodes, or all stopped ones, and returns the leader's status once the cluster has settled. */
   async start(...names: string[]): Promise<NodeStatus> {
-    const chosen = names.length > 0 ? names : this.names;
+    const chosen =
+      names.length > 0 ? names : this.names.filter((name) => this.machine(name).process === null);
     for (const name of chosen) this.launch(name);
     await until("the nodes listen", () => chosen.every((name) => this.running.includes(name)));
     return this.settled();
@@ -144,12 +181,42 @@ export class SimulatedCluster {
     return this.world.network.impair({ from: machine(from), to: machine(to), lane, delayMs: Infinity });
   }
 
+  /** Keeps the members' writes to their write-ahead logs from starting. Returns a function that lets them start. */
+  holdLog(...names: string[]): () => void {
+    const disks = names.map((name) => this.machine(name).disk);
+    for (const disk of disks) disk.heldLogWrites ??= [];
+    return () => {
+      for (const disk of disks) {
+        for (const start of disk.heldLogWrites ?? []) start();
+        disk.heldLogWrites = null;
+      }
+    };
+  }
+
+  /** Returns the entries of a directory below the member's data directory. */
+  files(name: string, directory = ""): string[] {
+    return [...this.machine(name).disk.directory(`${DATA_DIR}/${directory}`).entries.keys()];
+  }
+
+  page(name: string, path: string, headers: Readonly<Record<string, string>> = {}): Promise<Page> {
+    return getPage(this.machine(name).address, CLIENT_PORT, path, headers);
+  }
+
+  /** Returns the value of a metric that has a single series. */
+  async metric(name: string, metric: string): Promise<number> {
+    return metricIn((await this.page(name, "/metrics")).text, metric);
+  }
+
   connect(options: Partial<ConnectOptions> = {}): Promise<Client> {
     return this.product.client.connect({ endpoints: this.endpoints, ...this.login, ...options });
   }
 
-  /** Runs `act` in a node's process. @throws {Error} the node does not run, or ends first. */
-  inNode<T>(name: string, act: (node: RunningNode) => Promise<T> | T): Promise<T> {
+  /**
+   * Runs `act` in a node's process, with the service that protocols use. `act` must not await or settle a promise of
+   * the caller.
+   * @throws {Error} the node does not run, or ends first.
+   */
+  inNode<T>(name: string, act: (node: RunningNode, service: Service) => Promise<T> | T): Promise<T> {
     const [caller, { process }, node] = [currentProcess(), this.machine(name), this.#node(name)];
     return new Promise((resolve, reject) => {
       if (process === null || node === undefined) throw new Error(`${name} does not run`);
@@ -159,7 +226,7 @@ export class SimulatedCluster {
       };
       process.resources.add(call);
       process.post(() => {
-        void (async () => act(node))().then(
+        void (async () => act(node, this.#services.get(process) as Service))().then(
           (result) => answer(() => resolve(result)),
           (error: unknown) => answer(() => reject(error)),
         );
@@ -208,13 +275,6 @@ export class SimulatedCluster {
   #node(name: string): RunningNode | undefined {
     const { process } = this.machine(name);
     return process === null ? undefined : this.#nodes.get(process);
-  }
-
-  #newMachine(name: string): Machine {
-    const { machines } = this.world.network;
-    const machine = new Machine(this.world, name, `10.0.0.${machines.size + 1}`);
-    machines.set(machine.address, machine);
-    return machine;
   }
 }
 

@@ -1,8 +1,9 @@
 export { ROOT, bundle, misfitOf } from "./bundle.js";
 export type { Bundle, Patch } from "./bundle.js";
-export { CLIENT_PORT, SimulatedCluster } from "./cluster.js";
+export { CLIENT_PORT, DATA_DIR, PEER_PORT, SimulatedCluster } from "./cluster.js";
 export type { SimulatedClusterOptions } from "./cluster.js";
 export { wait as pause } from "./modules/timers.js";
+export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";
 export { loadProduct } from "./product.js";
 export type { Product } from "./product.js";
 export { formatLine, simulate } from "./simulate.js";
@@ -11,5 +12,5 @@ export { Directory, File } from "./system/inodes.js";
 export { LevelRecords } from "./system/level-records.js";
 export type { Machine } from "./system/machine.js";
 export { Socket } from "./system/socket.js";
-export { World } from "./system/world.js";
+export { World, runningWorld } from "./system/world.js";
 export type { Line } from "./system/world.js";

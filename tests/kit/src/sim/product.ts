@@ -7,7 +7,7 @@ import type * as ClientLibrary from "@raftkv/client";
 import type { NodeParts, RunningNode, parseNodeOptions } from "@raftkv/node";
 import { ROOT } from "./bundle.js";
 import type { Bundle } from "./bundle.js";
-import { random, workerThreads } from "./modules/others.js";
+import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
 import { currentProcess, runningWorld } from "./system/world.js";
 
@@ -51,7 +51,9 @@ export function loadProduct<Guest>(
   };
   const require = (name: string): unknown => {
     const user = name.startsWith("msgpackr") ? "protocol" : "node";
-    if (PURE.includes(name)) return createRequire(join(ROOT, "packages", user, "package.json"))(name);
+    const real = (): object => createRequire(join(ROOT, "packages", user, "package.json"))(name) as object;
+    if (name === "prom-client") return { ...real(), collectDefaultMetrics };
+    if (PURE.includes(name)) return real();
     if (name in modules) return { ...modules[name] };
     throw new Error(
       `simulated code imports ${name}, for which tests/kit/src/sim/modules/seams.ts has no stand-in`,
@@ -65,7 +67,9 @@ export function loadProduct<Guest>(
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
   };
   const scope = { ...GLOBALS, exports, require, __simulator: simulator };
-  compileFunction(code, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
+  // The block lets the bundle declare a name that is also one of the parameters.
+  const body = `"use strict"; {${code}\n}`;
+  compileFunction(body, Object.keys(scope), { filename: SCRIPT_NAME })(...Object.values(scope));
   return { ...exports, variables, locate: (stack) => locate(stack, map) };
 }
 

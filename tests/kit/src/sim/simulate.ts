@@ -1,4 +1,7 @@
-import { seed } from "../seed.js";
+import { LOG_FORMAT } from "@raftkv/fsm";
+import type { NodeStatus } from "@raftkv/node";
+import { seeds } from "../seed.js";
+import { until } from "../until.js";
 import { bundle } from "./bundle.js";
 import { SimulatedCluster } from "./cluster.js";
 import type { SimulatedClusterOptions } from "./cluster.js";
@@ -11,6 +14,9 @@ const LINES_SHOWN = 30;
 /** A test that has not ended by then waits for something that will never happen. */
 const TEST_MS_MAX = 60 * 60_000;
 
+/** `leader` is the leader's status when the test begins. */
+type Test = (cluster: SimulatedCluster, leader: NodeStatus) => Promise<void>;
+
 let loading: Promise<Product> | null = null;
 
 export function formatLine({ atMs, source, text }: Line): string {
@@ -19,27 +25,41 @@ export function formatLine({ atMs, source, text }: Line): string {
 
 /**
  * Starts a simulated cluster and runs a test on it in virtual time. The test may await only things of the simulation:
- * the cluster, its clients, `until` and `pause`.
+ * the cluster, its clients, `until` and `pause`. It must hold for every seed, and `RAFTKV_SEEDS=N` tries N of them.
  */
-export async function simulate(
-  options: SimulatedClusterOptions,
-  test: (cluster: SimulatedCluster) => Promise<void>,
-): Promise<void> {
+export async function simulate(options: SimulatedClusterOptions, test: Test): Promise<void> {
   const product = await (loading ??= bundle().then(loadProduct));
-  const world = new World(seed());
+  const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
+  if (!/^[1-9]\d*$/.test(count))
+    throw new Error(`RAFTKV_SEEDS is "${count}", but must be a whole number from 1`);
+  for (const seed of seeds(Number(count))) await runSeed(product, seed, options, test);
+}
+
+async function runSeed(
+  product: Product,
+  seed: number,
+  options: SimulatedClusterOptions,
+  test: Test,
+): Promise<void> {
+  const world = new World(seed);
   const cluster = new SimulatedCluster(world, product, options);
   world.at(TEST_MS_MAX, () => world.fail(new Error("the test has not ended after an hour of virtual time")));
   try {
-    await world.run(cluster.driver, async () => {
-      await cluster.start();
-      await test(cluster);
-    });
+    await world.run(cluster.driver, async () => test(cluster, await form(cluster)));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const story = world.lines.slice(-LINES_SHOWN).map(formatLine).join("\n");
     error.stack = product.locate(
-      `${error.stack}\nThe last lines of the run with RAFTKV_SEED=${seed()}:\n${story}`,
+      `${error.stack}\nThe last lines of the run with RAFTKV_SEED=${seed}:\n${story}`,
     );
     throw error;
   }
+}
+
+/** Starts the nodes, and waits until a member with data leads and the log has the newest format that all members know. */
+async function form(cluster: SimulatedCluster): Promise<NodeStatus> {
+  const format = Math.min(...cluster.names.map((name) => cluster.partsOf.get(name)?.logFormat ?? LOG_FORMAT));
+  await cluster.start();
+  await until(`the log has format ${format}`, async () => (await cluster.leader()).logFormat === format);
+  return cluster.settled();
 }

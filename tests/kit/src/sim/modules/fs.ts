@@ -112,7 +112,7 @@ export function writev(fd: number, buffers: readonly Buffer[], position: number,
   const descriptor = descriptorIn(owner, fd);
   if ((descriptor.flags & constants.O_DSYNC) === 0)
     return inBackground(() => disk.write(descriptor, buffers, position), done);
-  disk.later(owner, "operation", () => {
+  const write = (): void => {
     try {
       const written = disk.write(descriptor, buffers, position);
       const { version } = descriptor.inode;
@@ -123,5 +123,9 @@ export function writev(fd: number, buffers: readonly Buffer[], position: number,
     } catch (error) {
       owner.post(() => done(error as Error, 0));
     }
-  });
+  };
+  const start = (): void => disk.later(owner, "operation", write);
+  // Only the write-ahead log uses O_DSYNC.
+  if (disk.heldLogWrites === null) start();
+  else disk.heldLogWrites.push(start);
 }

@@ -1,5 +1,6 @@
-// Stands in for node:http. It understands only the request that opens a WebSocket.
+// Stands in for node:http. A connection carries one request without a body: for a WebSocket or for a page.
 import { EventEmitter } from "node:events";
+import { Writable } from "node:stream";
 import { systemError } from "../system/errors.js";
 import type { Machine } from "../system/machine.js";
 import { Socket } from "../system/socket.js";
@@ -9,14 +10,46 @@ export { STATUS_CODES } from "node:http";
 
 export class IncomingMessage {
   readonly socket: Socket;
+  readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
 
   constructor(socket: Socket, head: Buffer) {
     const [first = "", ...lines] = head.toString("latin1").trim().split("\r\n");
     this.socket = socket;
-    this.url = first.split(" ")[1] ?? "";
+    [this.method = "", this.url = ""] = first.split(" ");
     this.headers = Object.fromEntries(lines.map((line) => line.split(": ") as [string, string]));
+  }
+}
+
+/** Sends its status and its body in one piece when it ends, and no headers. */
+class ServerResponse extends Writable {
+  readonly req: IncomingMessage;
+  headersSent = false;
+  #status = 200;
+  readonly #body: Buffer[] = [];
+
+  constructor(request: IncomingMessage) {
+    super();
+    this.req = request;
+  }
+
+  setHeader(): void {}
+
+  writeHead(status: number): this {
+    this.#status = status;
+    this.headersSent = true;
+    return this;
+  }
+
+  override _write(piece: Buffer, _encoding: string, done: () => void): void {
+    this.#body.push(Buffer.from(piece));
+    done();
+  }
+
+  override _final(done: () => void): void {
+    this.req.socket.end(Buffer.concat([Buffer.from(`HTTP/1.1 ${this.#status}\r\n\r\n`), ...this.#body]));
+    done();
   }
 }
 
@@ -76,11 +109,40 @@ class Server extends EventEmitter {
     socket.once("close", () => this.#waiting.delete(socket));
     socket.once("data", (head: Buffer) => {
       this.#waiting.delete(socket);
-      this.emit("upgrade", new IncomingMessage(socket, head), socket, Buffer.alloc(0));
+      const request = new IncomingMessage(socket, head);
+      if (request.headers["connection"] === "close")
+        this.emit("request", request, new ServerResponse(request));
+      else this.emit("upgrade", request, socket, Buffer.alloc(0));
     });
   }
 }
 
 export function createServer(): Server {
   return new Server();
+}
+
+export interface Page {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Sends a GET request from the current process. The names of the headers are in lower case. */
+export function getPage(
+  address: string,
+  port: number,
+  path: string,
+  headers: Readonly<Record<string, string>>,
+): Promise<Page> {
+  const lines = Object.entries({ ...headers, connection: "close" }).map(
+    ([name, value]) => `${name}: ${value}\r\n`,
+  );
+  const socket = Socket.connect(address, port);
+  return new Promise((resolve, reject) => {
+    socket.once("connect", () => socket.write(`GET ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
+    socket.once("data", (bytes: Buffer) => {
+      const [, status, text = ""] = /^HTTP\/1\.1 (\d+).*?\r\n\r\n(.*)$/s.exec(bytes.toString()) ?? [];
+      resolve({ status: Number(status), text });
+    });
+    socket.on("error", reject).on("close", () => reject(new Error(`${path} was not answered`)));
+  });
 }

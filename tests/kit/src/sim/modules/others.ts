@@ -110,3 +110,8 @@ export const pino = {
     return Object.fromEntries(Object.keys(LEVELS).map((level) => [level, logger(level)]));
   },
 };
+
+/** Stands in for prom-client's function of this name, which would measure the real process with real timers. */
+export function collectDefaultMetrics({ register }: { readonly register: object }): void {
+  Object.assign(register, { getSingleMetric: () => ({ inc: () => undefined }) });
+}

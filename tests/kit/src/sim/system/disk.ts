@@ -27,6 +27,8 @@ export class Disk {
   slowSyncChance = 0;
   /** No asynchronous operation finishes before this time. */
   stalledUntilMs = 0;
+  /** While this is not null, writes to the write-ahead log wait here instead of starting. */
+  heldLogWrites: (() => void)[] | null = null;
   readonly #world: World;
   readonly #random: Random;
 
