@@ -2,7 +2,6 @@ import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { untilEqual } from "./support/equal-replicas.js";
 import { deleteRequest, getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { RawClient } from "./support/raw-client.js";
@@ -79,54 +78,6 @@ describe("a cluster of three nodes", () => {
     expect(refused).to.deep.include({ code: "NOT_LEADER", retryable: true });
     expect(refused.leader).to.deep.include({ name: leader.name, address: nodes.endpoint(leader.name) });
     expect((await nodes.leader()).revision).to.equal(base);
-    client.close();
-  });
-
-  it("goes on without one node, and that one catches up to equal bytes when it is back", async () => {
-    const leader = await nodes.leader();
-    const follower = nodes.options.find((options) => options.name !== leader.name)?.name ?? "";
-    await nodes.stop(follower);
-    const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    await client.ask(Array.from({ length: 50 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes("v"))));
-    client.close();
-    await nodes.launch(follower);
-    await untilEqual(nodes, base + 50);
-  });
-
-  it("keeps what was acknowledged when all nodes stop and start again", async () => {
-    const leader = await nodes.leader();
-    const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    await client.ask([putRequest(1, 0, key, bytes("v")), putRequest(2, 0, key, bytes("w"))]);
-    client.close();
-    for (const { name } of nodes.options) await nodes.stop(name);
-    await nodes.start();
-    const now = await nodes.leader();
-    const reader = await RawClient.greeted(nodes.endpoint(now.name));
-    const read = await until("the read is served", async () => {
-      const reply = only(await reader.ask([getRequest(1, 0, key, true)]));
-      return reply.op === 2 ? reply : null;
-    });
-    expect(read.value?.toString()).to.equal("w");
-    expect(read).to.deep.include({ createRevision: base + 1, modRevision: base + 2, version: 2 });
-    reader.close();
-  });
-
-  it("without a majority it refuses reads and takes no write, and says so in time (C1)", async () => {
-    const leader = await nodes.leader();
-    for (const { name } of nodes.options) if (name !== leader.name) await nodes.stop(name);
-    const client = await RawClient.greeted(nodes.endpoint(leader.name));
-    const write = await client.briefly(putRequest(1, 300, key, bytes("v")));
-    expect(write.op).to.equal(0);
-    // Appended while it still believed that it leads: nobody knows. Asked after it stepped down: refused.
-    expect((write as { code: string }).code).to.be.oneOf(["OUTCOME_UNKNOWN", "UNAVAILABLE", "NOT_LEADER"]);
-    const read = await until("the read is refused", async () => {
-      // Its deadline is far behind the moment when the leader notices.
-      const reply = only(await client.ask([getRequest(2, 0, key, true)]));
-      return reply.op === 0 ? reply : null;
-    });
-    expect(read.code).to.equal("UNAVAILABLE");
-    const stale = only(await client.ask([getRequest(3, 0, key, false)]));
-    expect(stale.op, "a serializable read is served all the same").to.equal(2);
     client.close();
   });
 });

@@ -64,23 +64,6 @@ describe("a client with a login", () => {
     expect(await codeOf(real.client.get("early/0"))).to.equal("UNAUTHENTICATED");
   });
 
-  it("comes back by its ticket when the leader is killed, and does not need the password", async () => {
-    await addUser("steady", "secret");
-    let isKnown = true;
-    // With one endpoint it has met two nodes at most, and one of those goes.
-    const endpoints = [real.cluster.endpoint((await real.cluster.leader()).name)];
-    const password = (): string => (isKnown ? "secret" : "forgotten");
-    const client = await connect({ endpoints, user: "steady", password, timeoutMs: PATIENCE_MS });
-    clients.push(client);
-    await client.put("steady/a", "");
-    isKnown = false;
-    for (const name of real.cluster.names) {
-      await real.cluster.kill(name);
-      await real.cluster.start(name);
-      await client.put("steady/a", name);
-    }
-  });
-
   it("asks its function for the password that was changed, while a fixed one fails", async () => {
     let password = "first";
     await addUser("changing", password);

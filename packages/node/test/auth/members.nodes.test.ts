@@ -5,12 +5,11 @@ import { until } from "@raftkv/kit";
 import { untilEqual } from "../support/equal-replicas.js";
 import { prepareRootReset } from "@raftkv/node";
 import type { ServiceConnection } from "@raftkv/node";
-import { Op, leaderTransferRequest, loginRequest } from "@raftkv/protocol";
+import { Op, leaderTransferRequest } from "@raftkv/protocol";
 import type { AuthChange, Reply } from "@raftkv/protocol";
-import { ServiceNodes, put, versionOf, write } from "../support/service-nodes.js";
+import { askLeader, put, versionOf, write } from "../support/service-calls.js";
+import { ServiceNodes } from "../support/service-nodes.js";
 import { RawClient } from "../support/raw-client.js";
-import { WatchLog, WatchingClient } from "../support/watching-client.js";
-import { WATCH } from "./requests.js";
 import { DATA, adding, logIn, outcome, passwordOf } from "./support.js";
 
 describe("users on three members", () => {
@@ -57,9 +56,7 @@ describe("users on three members", () => {
         await codeOf(cluster.connect(member), "d/a"),
       ]).to.deep.equal(["put", "PERMISSION_DENIED", "UNAUTHENTICATED"]);
       const code = await until("a leader answers", async () => {
-        const reply = await new Promise<Reply>((resolve) =>
-          app.askLeader(leaderTransferRequest(1, 0, "none"), resolve),
-        );
+        const reply = await askLeader(app, leaderTransferRequest(1, 0, "none"));
         return ["UNAVAILABLE", "OUTCOME_UNKNOWN"].includes(outcome(reply)) ? null : outcome(reply);
       });
       expect(code).to.equal("PERMISSION_DENIED");
@@ -67,43 +64,6 @@ describe("users on three members", () => {
       expect(await versionOf(app, "d/a", true).catch((error: Error) => error.message)).to.include(
         "needs the role root",
       );
-    }
-  });
-
-  it("A2: behind a revocation no write takes effect and no watch gets an event, at any member", async () => {
-    const watched: { revisions: number[]; end: { code: string } | null }[] = [];
-    const writers: ServiceConnection[] = [];
-    for (const member of cluster.nodes.names) {
-      const client = await WatchingClient.open(cluster.nodes.endpoint(member));
-      await client.ask([loginRequest(1_000, 0, { kind: "ticket", ticket })]);
-      const log = new WatchLog(DATA, 2);
-      await client.watch([log]);
-      const lent: (typeof watched)[number] = { revisions: [], end: null };
-      const app = await as(member, ticket);
-      const set = app.watches({
-        unsentBytes: 0,
-        tell: (_, events) => lent.revisions.push(...events.map(({ change: { revision } }) => revision)),
-        compacted: () => undefined,
-        denied: (_, denial) => (lent.end = denial),
-      });
-      expect(set.open(1, WATCH)).to.be.a("number");
-      watched.push(log, lent);
-      writers.push(app);
-    }
-    const asMember = cluster.connect("n1").as(cluster.node("n1").auth.own);
-    const writing = writers.map(async (app) => {
-      while ((await codeOf(app, "d/w")) !== "PERMISSION_DENIED");
-    });
-    await until("all watches have events", () => watched.every(({ revisions }) => revisions.length > 3));
-    await change({ kind: "roleDeny", name: "app", range: DATA });
-    const versionAtAnswer = await versionOf(asMember, "d/w", true);
-    const marker = await write(asMember, put("d/marker"));
-    await Promise.all(writing);
-    await until("all watches have ended", () => watched.every(({ end }) => end !== null));
-    expect(await versionOf(asMember, "d/w", true)).to.equal(versionAtAnswer);
-    for (const { end, revisions } of watched) {
-      expect(end?.code).to.equal("PERMISSION_DENIED");
-      expect(Math.max(...revisions)).to.be.below("revision" in marker ? marker.revision : 0);
     }
   });
 
@@ -122,42 +82,5 @@ describe("users on three members", () => {
     for (const name of nodes.names)
       expect(await logInAt(name, "root", Buffer.from("found again"))).to.include({ user: "root" });
     await untilEqual(nodes, revision);
-  });
-
-  it("A6: a member that has missed `auth enable` gives its snapshot, which signs tickets, to root alone", async () => {
-    const { nodes } = cluster;
-    await change({ kind: "userPassword", name: "root", password: Buffer.from("pw") }, { kind: "disable" });
-    await until("n3 has authentication off", () => !cluster.node("n3").auth.enabled);
-    await nodes.stop("n3");
-    await change({ kind: "enable", force: false });
-    await until("n1 has authentication on", () => cluster.node("n1").auth.enabled);
-    await Promise.all([nodes.stop("n1"), nodes.stop("n2")]);
-    await nodes.launch("n3");
-    await until("n3 has its store", () => cluster.node("n3").data());
-    const statusWith = async (headers: Record<string, string>): Promise<number> => {
-      const url = `http://${nodes.endpoint("n3")}/v1/snapshot?consistency=serializable`;
-      const response = await fetch(url, { headers });
-      await response.arrayBuffer();
-      return response.status;
-    };
-    expect(cluster.node("n3").auth.enabled).to.equal(false);
-    expect(await statusWith({})).to.equal(503);
-    expect(await statusWith({ authorization: `Basic ${btoa("root:wrong")}` })).to.equal(503);
-    expect(await statusWith({ authorization: `Basic ${btoa("root:pw")}` })).to.equal(200);
-    const refusal = await cluster.node("n3").saveSnapshot(() => expect.fail("a piece was handed out"));
-    expect(refusal).to.include({ code: "UNAVAILABLE" });
-  });
-
-  it("A5: a member without a leader does not call a ticket wrong whose user it may only have missed", async () => {
-    const { nodes } = cluster;
-    await nodes.stop("n3");
-    await nodes.launch("n1");
-    await until("n1 has its users", () => cluster.node("n1").auth.enabled);
-    const ofLaterUser = Buffer.from(ticket, "base64url").fill(1, 0, 1).toString("base64url");
-    const client = await RawClient.greeted(nodes.endpoint("n1"));
-    const proof = { kind: "ticket", ticket: ofLaterUser } as const;
-    expect(outcome(await client.one(loginRequest(1, 0, proof)))).to.equal("UNAVAILABLE");
-    await nodes.launch("n2");
-    expect(outcome(await logIn(client, proof))).to.equal("LOGIN_FAILED");
   });
 });

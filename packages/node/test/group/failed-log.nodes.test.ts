@@ -4,7 +4,7 @@ import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
-import { GatedDisk } from "../support/gated-disk.js";
+import { FailingDisk } from "../support/failing-disk.js";
 import { ask } from "../support/http.js";
 import { RawClient } from "../support/raw-client.js";
 
@@ -12,12 +12,12 @@ const KEY = Buffer.from("k");
 
 describe("a log whose sync failed (W1)", () => {
   let nodes: LocalNodes;
-  const disks = new Map<string, GatedDisk>();
+  const disks = new Map<string, FailingDisk>();
 
   async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
     nodes = await planCluster({ disk: true, nodes: count, settings });
     for (const { name } of nodes.options) {
-      const disk = new GatedDisk();
+      const disk = new FailingDisk();
       disks.set(name, disk);
       nodes.parts.set(name, { fileSystem: disk.fileSystem });
     }
@@ -78,7 +78,7 @@ describe("a log whose sync failed (W1)", () => {
   it("ends the node also when nobody waits for the batch that failed, as with the one that seals (W3)", async () => {
     const leader = await start(1, { walSealAfterMs: "300" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
-    const disk = disks.get(leader) as GatedDisk;
+    const disk = disks.get(leader) as FailingDisk;
     const value = Buffer.from("the last that is synced");
     // The disk breaks at the first write behind the put's sync. By the time of the answer, the log may be sealed already.
     let syncedBefore = Infinity;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect } from "chai";
 import { LOG_FORMAT, NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
-import { metricOf, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
@@ -57,52 +57,6 @@ describe("the format of the log (upgrades of one node after the other)", () => {
         );
       }
     }
-
-    it("is raised only once the last member was upgraded; what older ones do not know is not proposed before", async () => {
-      nodes = await planCluster({ settings: { hashCheckIntervalMs: "100", hashCheckPercent: "100" } });
-      const failures: unknown[] = [];
-      nodes.parts.set("n2", OLDER);
-      await nodes.start();
-      nodes.running.get("n2")?.ended.catch((error: unknown) => failures.push(error));
-      // Wait until these writes are applied everywhere, so that the leader has had time to raise the format.
-      await put(50);
-      const { commitIndex } = await nodes.leader();
-      await until("n2 has applied it", async () => {
-        const { appliedIndex } = await nodes.status("n2");
-        return failures.length > 0 || appliedIndex >= commitIndex;
-      });
-      expect(failures).to.deep.equal([]);
-      await formatIs(["n1", "n2", "n3"], 1);
-      expect(await metricOf(nodes.endpoint("n1"), "raftkv_hash_checks_total")).to.equal(0);
-
-      // A node that is down blocks the upgrade, because it could come back with any version.
-      await nodes.stop("n3");
-      await nodes.stop("n2");
-      nodes.parts.delete("n2");
-      await nodes.start("n2");
-      await put(20);
-      await formatIs(["n1", "n2"], 1);
-
-      await nodes.launch("n3");
-      await formatIs(["n1", "n2", "n3"], LOG_FORMAT);
-      await until(
-        "replicas are compared",
-        async () => (await metricOf(nodes.endpoint("n3"), "raftkv_hash_checks_total")) > 0,
-      );
-    });
-
-    it("that older members understand has replicas compared as a whole, and not part by part", async () => {
-      nodes = await planCluster({ settings: { hashCheckIntervalMs: "100", hashCheckPercent: "100" } });
-      nodes.parts.set("n2", { logFormat: 4 });
-      await nodes.start();
-      await formatIs(["n1", "n2", "n3"], 4);
-      for (const name of ["n1", "n2", "n3"]) {
-        await until(
-          `${name} was compared`,
-          async () => (await metricOf(nodes.endpoint(name), "raftkv_hash_checks_total")) > 1,
-        );
-      }
-    });
 
     /** Starts the node, and returns the error that it exits with. */
     async function failureOf(name: string): Promise<Error> {

@@ -1,11 +1,11 @@
 import { expect } from "chai";
-import type { CommandResult } from "@raftkv/fsm";
-import { metricOf, until } from "@raftkv/kit";
+import { until } from "@raftkv/kit";
 import { SnapshotFileParser } from "@raftkv/node";
 import type { WatchEvent, WatchSpec } from "@raftkv/node";
-import { Op, catalogRequest, leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
-import type { Reply, WireRequest } from "@raftkv/protocol";
-import { ServiceNodes, put, versionOf, write } from "../support/service-nodes.js";
+import { catalogRequest, leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
+import type { WireRequest } from "@raftkv/protocol";
+import { askLeader, put, revisionOf, write } from "../support/service-calls.js";
+import { ServiceNodes } from "../support/service-nodes.js";
 
 function keysOf(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${prefix}/${at}`);
@@ -16,12 +16,7 @@ function watchOf(prefix: string, fromRevision: number): WatchSpec {
   return { range, fromRevision, wantPrevious: false, noPut: false, noDelete: false };
 }
 
-function revisionOf(result: CommandResult): number {
-  if (result.kind !== "put") throw new Error(`a put was answered with ${JSON.stringify(result)}`);
-  return result.revision;
-}
-
-/** An sink that notes what it is told. */
+/** A sink that notes what it is told. */
 function noting() {
   const told = new Map<number, WatchEvent[]>();
   return {
@@ -43,95 +38,14 @@ describe("a node that is lent to another protocol", () => {
     cluster = await ServiceNodes.start(3);
   });
   beforeEach(async () => {
-    cluster.losesAnswers = false;
     leader = (await cluster.nodes.start()).name;
     follower = cluster.nodes.names.find((name) => name !== leader) ?? "";
   });
   after(() => cluster.close());
 
-  async function expectOnce(keys: readonly string[], at: string): Promise<void> {
-    const connection = cluster.connect(at);
-    const versions = await Promise.all(keys.map((key) => versionOf(connection, key, true)));
-    expect(versions).to.deep.equal(keys.map(() => 1));
-  }
-
-  /** Writes at the follower what is carried out while the answers are lost. */
-  async function unanswered(keys: readonly string[]): Promise<Promise<CommandResult>[]> {
-    const connection = cluster.connect(follower);
-    await write(connection, put("opens the lane"));
-    cluster.losesAnswers = true;
-    const writes = keys.map((key) => write(connection, put(key)));
-    const reader = cluster.connect(follower);
-    await until("the writes are applied", async () => {
-      // A new leader would be dialled in vain.
-      if (cluster.node(follower).leader?.name !== leader) cluster.losesAnswers = false;
-      return (await versionOf(reader, keys.at(-1) ?? "", false)) > 0;
-    });
-    return writes;
-  }
-
-  it("dials no lane for writes before there is one", () => {
-    expect(cluster.forwardLanes).to.equal(0);
-  });
-
-  it("takes writes at every member, which shows them at once to every kind of read (C10)", async () => {
-    for (const name of cluster.nodes.names) {
-      const connection = cluster.connect(name);
-      for (const [at, key] of keysOf(`own/${name}`, 6).entries()) {
-        const revision = revisionOf(await write(connection, put(key)));
-        expect(cluster.node(name).revision).to.be.at.least(revision);
-        const { term } = cluster.node(name);
-        const version = await versionOf(connection, key, at % 2 === 0);
-        // A member that loses its leader answers from what it has.
-        const keptLeader = cluster.node(name).leader?.term === term;
-        if (keptLeader || at % 2 === 0) expect(version, key).to.equal(1);
-      }
-    }
-  });
-
-  it("carries out once what is sent again over a new connection, and then gives its permit back (F3, C2)", async () => {
-    const keys = keysOf("cut", 20);
-    const writes = await unanswered(keys);
-    cluster.cutForwardLanes();
-    cluster.losesAnswers = false;
-    expect(new Set((await Promise.all(writes)).map(revisionOf)).size).to.equal(keys.length);
-    await expectOnce(keys, follower);
-    // If the leader has changed, the old one learns of its copies' fate later than the follower.
-    for (const endpoint of cluster.nodes.endpoints)
-      await until(
-        `${endpoint} has all of its permits back`,
-        async () => (await metricOf(endpoint, "raftkv_append_inflight_bytes")) === 0,
-      );
-  });
-
-  it("carries out once what a killed leader left unanswered, and what came without a leader (F3)", async () => {
-    const keys = keysOf("killed", 20);
-    const writes = await unanswered(keys);
-    await cluster.nodes.kill(leader);
-    cluster.losesAnswers = false;
-    await Promise.all([...writes, write(cluster.connect(follower), put("between"))]);
-    await expectOnce([...keys, "between"], follower);
-  });
-
-  it("carries out once what the leader itself took while it handed over", async () => {
-    const connection = cluster.connect(leader);
-    const keys: string[] = [];
-    const writes: Promise<CommandResult>[] = [];
-    let reply: Reply | null = null;
-    connection.askLeader([1, Op.leaderTransfer, 0, follower], (answer) => (reply = answer));
-    for (let isLast = false; !isLast; await new Promise((resolve) => setTimeout(resolve, 1))) {
-      isLast = reply !== null;
-      keys.push(`handed/${keys.length}`);
-      writes.push(write(connection, put(keys.at(-1) ?? "")));
-    }
-    await Promise.all(writes);
-    await expectOnce(keys, leader);
-  });
-
   it("knows a lease when it tells of the grant, and asks the leader for the time that is left", async () => {
     const connection = cluster.connect(follower);
-    const ask = (request: WireRequest) =>
-      new Promise<Reply>((resolve) => connection.askLeader(request, resolve));
+    const ask = (request: WireRequest) => askLeader(connection, request);
     const { term } = cluster.node(follower);
     const granted = await write(connection, { kind: "leaseGrant", ttlMs: 600_000 });
     if (granted.kind !== "leaseGrant") expect.fail(JSON.stringify(granted));
@@ -147,23 +61,6 @@ describe("a node that is lent to another protocol", () => {
       code: "LEASE_NOT_FOUND",
     });
     expect(await ask(catalogRequest(1, 0))).to.include({ code: "INVALID_ARGUMENT" });
-  });
-
-  it("tells the time that a lease has left while large reads fill the queue (C5)", async () => {
-    const granted = await write(cluster.connect(leader), { kind: "leaseGrant", ttlMs: 600_000 });
-    if (granted.kind !== "leaseGrant") expect.fail(JSON.stringify(granted));
-    let finish = (): void => undefined;
-    const finished = new Promise<void>((resolve) => (finish = resolve));
-    const scanner = cluster.connect(leader);
-    const scan = { linearizable: false, deadlineMs: 0, isLarge: true, run: () => finished };
-    for (let count = 0; count < 32; count += 1) scanner.query({ ...scan, send: () => 0, refused: finish });
-    // A new lane makes the follower a client that has had no reply yet.
-    cluster.cutForwardLanes();
-    const reply = await new Promise<Reply>((resolve) => {
-      cluster.connect(follower).askLeader(leaseTimeToLiveRequest(1, 0, granted.lease, false), resolve);
-    });
-    finish();
-    expect(reply).to.include({ ttlMs: 600_000 });
   });
 
   it("repeats a read written for 0.2.0 that returns null, but only until its deadline", async () => {

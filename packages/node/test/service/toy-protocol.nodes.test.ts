@@ -1,19 +1,17 @@
 import { expect } from "chai";
-import { PATIENT, httpGet, metricOf, until } from "@raftkv/kit";
+import { httpGet } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import type { Protocol, Service } from "@raftkv/node";
+import type { Protocol } from "@raftkv/node";
 import { toyProtocol } from "../support/toy-protocol.js";
 
 describe("a protocol that is added without a change to the node", () => {
-  const services = new Map<string, Service>();
   let cluster: LocalNodes;
   let leader: string;
   let follower: string;
 
   /** This second protocol has only a page, so the list has two entries. */
-  function spy(service: Service): Protocol {
-    services.set(service.options.name, service);
+  function spy(): Protocol {
     return { handler: { page: ({ url }, response) => url === "/spy" && Boolean(response.end("here")) } };
   }
 
@@ -66,30 +64,5 @@ describe("a protocol that is added without a change to the node", () => {
     await root.auth.revoke("ann", "app");
     await root.put("app/k", "3");
     expect(await watch.text()).to.equal("put 1\nput 2\nPERMISSION_DENIED\n");
-  });
-
-  it("never sends what it read while the leader's lease ran out (R19)", async () => {
-    const admin = await cluster.connect();
-    await admin.put("k", "current");
-    await admin.leaderLeases.on({ marginPercent: 50 });
-    const leaseReads = () => metricOf(cluster.endpoint(leader), "raftkv_lease_reads_total");
-
-    // A slow machine can end the lease before the read arrives, so the read is tried until a lease has granted it.
-    const answered = await until("a lease grants a read", async () => {
-      leader = (await cluster.leader()).name;
-      const before = await leaseReads();
-      const { store } = services.get(leader)!.data()!;
-      const get = store.get.bind(store);
-      // The process pauses beyond the lease, as a deposed leader might, and finds an outdated value.
-      store.get = (key) => {
-        store.get = get;
-        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 0.6 * PATIENT.electionTimeoutMs);
-        return { ...get(key)!, value: Buffer.from("outdated") };
-      };
-      const text = await answer(leader, "k");
-      store.get = get;
-      return (await leaseReads()) > before && !text.startsWith("503") && text;
-    });
-    expect(answered).to.equal("200 current");
   });
 });

@@ -1,5 +1,5 @@
 import { WebSocket } from "ws";
-import { until } from "@raftkv/kit";
+import { SimulatedWebSocket, runningWorld } from "@raftkv/kit/sim";
 import {
   CLIENT_PATH,
   PROTOCOL_VERSION_MAX,
@@ -11,7 +11,7 @@ import {
 } from "@raftkv/protocol";
 import type { Reply, SessionPlace, Welcome, WireRequest } from "@raftkv/protocol";
 
-/** The client protocol by hand: what a client library would hide is visible here. */
+/** The client protocol by hand: what a client library would hide is visible here. It also works in a simulation. */
 export class RawClient {
   readonly socket: WebSocket;
   readonly closed: Promise<{ code: number; reason: string }>;
@@ -34,7 +34,8 @@ export class RawClient {
   }
 
   static async open(endpoint: string): Promise<RawClient> {
-    const socket = new WebSocket(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
+    const Class = runningWorld() === null ? WebSocket : (SimulatedWebSocket as unknown as typeof WebSocket);
+    const socket = new Class(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
     const client = new RawClient(socket);
     await new Promise<void>((resolve, reject) => {
       socket.once("open", () => resolve());
@@ -74,16 +75,6 @@ export class RawClient {
   /** Sends one request and returns its reply. */
   async one(request: WireRequest, session: SessionPlace | null = null): Promise<Reply> {
     return (await this.ask([request], session)).get(request[0]) as Reply;
-  }
-
-  /** Sends a write with a short deadline until the node begins it: after a stall it is refused as too late, with nothing done. */
-  briefly(request: WireRequest): Promise<Reply> {
-    return until("the write is begun before its deadline", async () => {
-      const reply = await this.one(request);
-      const isTooLate =
-        reply.op === 0 && reply.code === "OVERLOADED" && reply.message.includes("deadline passed");
-      return isTooLate ? null : reply;
-    });
   }
 
   async next(): Promise<Buffer> {

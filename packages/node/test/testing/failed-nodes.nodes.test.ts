@@ -7,7 +7,7 @@ import { connect } from "@raftkv/client";
 import { PATIENCE_MS } from "@raftkv/kit";
 import { TestNodes } from "@raftkv/node";
 import { startCluster } from "../../dist/testing/test-cluster.js";
-import { GatedDisk } from "../support/gated-disk.js";
+import { FailingDisk } from "../support/failing-disk.js";
 
 /** Far longer than a test may take, so no test passes by waiting for it. */
 const NEVER_MS = 3_600_000;
@@ -21,7 +21,7 @@ describe("a test cluster whose node fails says so at once", () => {
 
   /** Has the syncs of those nodes fail from when the result is called. */
   function breakable(...names: string[]): () => void {
-    const disk = new GatedDisk();
+    const disk = new FailingDisk();
     for (const name of names) nodes.parts.set(name, { fileSystem: disk.fileSystem });
     return () => (disk.failure = new Error("EIO: i/o error, fdatasync"));
   }

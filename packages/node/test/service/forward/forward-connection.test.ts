@@ -8,7 +8,7 @@ import type { ForwardConnectionOptions } from "../../../dist/service/forward/for
 import { WriteCall, repliesIn } from "../../../dist/service/forward/call.js";
 import { callsFrame } from "../../../dist/service/forward/calls-frame.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
-import { put } from "../../support/service-nodes.js";
+import { put } from "../../support/service-calls.js";
 
 /** Where the command's format stands in the writes of `frameOf`, behind four varints of one byte. */
 const FORMAT_AT = 4;

@@ -8,7 +8,7 @@ import { RequestCall, WriteCall, decodedReply } from "../../../dist/service/forw
 import { Forwarder } from "../../../dist/service/forward/forwarder.js";
 import type { ForwarderOptions } from "../../../dist/service/forward/forwarder.js";
 import type { RequestRefusal } from "../../../dist/base/refusals.js";
-import { put } from "../../support/service-nodes.js";
+import { put } from "../../support/service-calls.js";
 
 const PUT: CommandResult = { kind: "put", revision: 5, previous: null };
 const EXPIRED: CommandResult = { kind: "refused", code: "SESSION_EXPIRED", facts: {} };

@@ -1,9 +1,8 @@
 import { expect } from "chai";
-import { byTier, itLong, metricOf, until } from "@raftkv/kit";
+import { itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
-  compactRequest,
   deleteRequest,
   prefixRange,
   putRequest,
@@ -17,7 +16,6 @@ import { RawClient } from "../../support/raw-client.js";
 import { WatchLog, WatchingClient } from "../../support/watching-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
-const KEYS = byTier(1_400, 10_000);
 
 describe("watches (F6)", () => {
   let nodes: LocalNodes;
@@ -27,8 +25,8 @@ describe("watches (F6)", () => {
     for (const client of open.splice(0)) client.close();
   });
 
-  async function start(count: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    nodes = await startCluster({ nodes: count, settings });
+  async function start(settings: Readonly<Record<string, string>>): Promise<void> {
+    nodes = await startCluster({ nodes: 1, settings });
   }
   async function watching(name: string): Promise<WatchingClient> {
     const client = await WatchingClient.open(nodes.endpoint(name));
@@ -56,77 +54,11 @@ describe("watches (F6)", () => {
     return revisions;
   }
 
-  it(`${KEYS} on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction`, async () => {
-    await start(3);
-    const names = Array.from({ length: KEYS }, (_, i) => `key/${String(i).padStart(5, "0")}`);
-    const onKeys = names.map((name) => new WatchLog(singleKey(bytes(name)), 1));
-    const onPrefix = Array.from({ length: 100 }, () => new WatchLog(prefixRange(bytes("key/012")), 1));
-    const logs = [...onKeys, ...onPrefix];
-    const leader = (await nodes.leader()).name;
-    const [follower = "", other = ""] = ["n1", "n2", "n3"].filter((name) => name !== leader);
-    const isMoved = (_log: WatchLog, at: number): boolean => at % 2 === 0;
-    const stays = await watching(follower);
-    const leaves = await watching(leader);
-    await stays.watch(logs.filter((log, at) => !isMoved(log, at)));
-    await leaves.watch(logs.filter(isMoved));
-    expect(await metricOf(nodes.endpoint(leader), "raftkv_watches")).to.equal((KEYS + 100) / 2);
-
-    const revisions = names.map((): number[] => []);
-    const round = async (): Promise<void> => {
-      for (const [at, revision] of (await putAll(names)).entries()) revisions[at]?.push(revision);
-    };
-    const inPrefix = (): number[] =>
-      revisions
-        .filter((_, at) => names[at]?.startsWith("key/012"))
-        .flat()
-        .sort((a, b) => a - b);
-    const whenAllSaw = async (): Promise<void> => {
-      const events = revisions.flat().length + 100 * inPrefix().length;
-      await until(
-        "every watch saw all",
-        () => logs.reduce((sum, log) => sum + log.revisions.length, 0) >= events,
-      );
-    };
-    // A watch that has not looked at a revision yet when that is compacted would end.
-    const whenNoneIsBehind = async (): Promise<void> => {
-      for (const name of [follower, other]) {
-        const behind = (): Promise<number> => metricOf(nodes.endpoint(name), "raftkv_watches_behind");
-        await until(`none is behind at ${name}`, async () => (await behind()) === 0);
-      }
-    };
-    await round();
-    // Whatever of it is still on the way.
-    await nodes.stop(leader);
-    await leaves.raw.closed;
-    await nodes.leader();
-    // These writes happen while the moved watches are disconnected.
-    await round();
-    const back = await watching(other);
-    await back.watch(logs.filter(isMoved));
-    await whenAllSaw();
-    await whenNoneIsBehind();
-    const compacted = await (await toLeader()).one(compactRequest(1, 0, revisions.flat().length));
-    expect(compacted).to.deep.include({ op: 14 });
-    await round();
-    await whenAllSaw();
-    await whenNoneIsBehind();
-    const wrong = onKeys.filter((log, at) => log.revisions.join() !== revisions[at]?.join());
-    expect(
-      wrong.map((log) => log.revisions),
-      "of watches that saw something else",
-    ).to.deep.equal([]);
-    expect([...new Set(onPrefix.map((log) => log.revisions.join()))]).to.deep.equal([inPrefix().join()]);
-    const late = new WatchLog(prefixRange(bytes("key/012")), 1);
-    await back.watch([late]);
-    const end = await until("it ends", () => late.end);
-    expect(end).to.deep.include({ code: "COMPACTED", floor: 2 * KEYS });
-  });
-
   itLong(
     "of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again",
     async () => {
       // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
-      await start(1, { watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
+      await start({ watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
       const [slow, quick] = [await watching("n1"), await watching("n1")];
       const [slowLog, quickLog] = [0, 1].map(() => new WatchLog(prefixRange(bytes("k")), 1)) as [
         WatchLog,
@@ -159,7 +91,7 @@ describe("watches (F6)", () => {
   );
 
   it("show what was before, in their filter, transactions in one piece, and marks when it is quiet", async () => {
-    await start(1, { watchProgressMs: "50", maxConnectionWatches: "4" });
+    await start({ watchProgressMs: "50", maxConnectionWatches: "4" });
     const client = await watching("n1");
     const range = prefixRange(bytes("k"));
     const [all, puts, deletes] = [0, 1, 2].map(() => new WatchLog(range, 0)) as [

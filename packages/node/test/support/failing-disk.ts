@@ -1,32 +1,20 @@
 import { nodeFileSystem } from "raft-ts";
 import type { Completion, FileSystem, LogFile } from "raft-ts";
 
-/** The real file system, save that its syncs wait, or fail, when they are told to. */
-export class GatedDisk {
-  /** While true, syncs of batches do not begin. */
-  holding = false;
+/** The real file system, save that its syncs fail when they are told to. */
+export class FailingDisk {
   /** If set, subsequent syncs fail with this error. */
   failure: Error | null = null;
   /** Syncs of batches that are done. */
   synced = 0;
   /** Is told what is written, before the write begins. */
   onWrite: ((buffers: readonly Uint8Array[]) => void) | null = null;
-  #held: (() => void)[] = [];
   readonly fileSystem: FileSystem = {
     ...nodeFileSystem,
-    open: async (path, access) => this.#gated(await nodeFileSystem.open(path, access)),
+    open: async (path, access) => this.#wrapped(await nodeFileSystem.open(path, access)),
   };
 
-  get held(): number {
-    return this.#held.length;
-  }
-
-  release(): void {
-    this.holding = false;
-    for (const sync of this.#held.splice(0)) sync();
-  }
-
-  #gated(file: LogFile): LogFile {
+  #wrapped(file: LogFile): LogFile {
     return {
       writev: (buffers, position, done) => {
         this.onWrite?.(buffers);
@@ -42,18 +30,14 @@ export class GatedDisk {
   }
 
   #datasync(file: LogFile, done: Completion): void {
-    const sync = (): void => {
-      if (this.failure !== null) {
-        const { failure } = this;
-        setImmediate(() => done(failure));
-        return;
-      }
-      file.datasync((error) => {
-        this.synced += 1;
-        done(error);
-      });
-    };
-    if (this.holding) this.#held.push(sync);
-    else sync();
+    const { failure } = this;
+    if (failure !== null) {
+      setImmediate(() => done(failure));
+      return;
+    }
+    file.datasync((error) => {
+      this.synced += 1;
+      done(error);
+    });
   }
 }

@@ -4,37 +4,7 @@ import { expect } from "chai";
 import { FakeNode } from "../support/fake-node.js";
 import { FakeState } from "../support/fake-state.js";
 import { cleanUp, connected, failure } from "../support/help.js";
-import { all, numbered, numbers, realCluster, seqs } from "../support/real-cluster.js";
-
-const RECORDS = 120;
-
-describe("a stream whose leader is killed", () => {
-  const real = realCluster({ nodes: 3 });
-
-  it("has each record of a writer once, and so have its follower and its consumer (F3, C11, C12)", async () => {
-    const [stream, effects] = [real.fresh(), real.fresh()];
-    const end = { seq: RECORDS };
-    const following = seqs(stream, { follow: true, end });
-    const consuming = stream.consume("position", (record, tx) => tx.append(effects.name, [record]), {
-      end,
-      batchSize: 20,
-    });
-    const writer = stream.writer({ maxBatchRecords: 3, batchTimeoutMs: 100_000 });
-    const { name: leader } = await real.cluster.leader();
-    const told: unknown[] = [];
-    let killed = Promise.resolve();
-    for (const seq of numbers(0, RECORDS)) {
-      await writer.append(numbered(seq, seq + 1), (result, error) => {
-        told.push(result?.first ?? error);
-        if (seq === RECORDS / 3) killed = real.cluster.kill(leader);
-      });
-    }
-    await writer.flush();
-    await Promise.all([killed, consuming]);
-    for (const found of [told, await following, await seqs(stream), await seqs(effects)])
-      expect(found).to.deep.equal(numbers(0, RECORDS));
-  });
-});
+import { all, numbered, seqs } from "../support/real-cluster.js";
 
 describe("a node of protocol version 2", () => {
   afterEach(cleanUp);

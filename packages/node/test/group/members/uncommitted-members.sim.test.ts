@@ -1,0 +1,70 @@
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { PEER_PORT, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { codeOf } from "../../support/code-of.js";
+
+/** Nothing commits while the followers' logs are held, so any deadline shows the same. */
+const SHORT = { timeoutMs: 300 };
+const UNDECIDED = ["TIMEOUT", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
+
+const freePeer = (cluster: SimulatedCluster): string => `${cluster.newMachine("spare").address}:${PEER_PORT}`;
+
+/** Has the leader append the change, asks for the list, and lets the change commit only then. Returns the listed names. */
+async function listedOnceCommitted(
+  cluster: SimulatedCluster,
+  change: (members: Client["members"]) => Promise<unknown>,
+): Promise<string[]> {
+  const client = await cluster.connect();
+  await client.put("k", "v");
+  const { name, lastIndex } = await cluster.settled();
+  const release = cluster.holdLog(...cluster.others(name));
+  const changed = codeOf(change(client.members));
+  await until(
+    "the change is in the leader's log",
+    async () => (await cluster.status(name)).lastIndex > lastIndex,
+  );
+  for (const code of await Promise.all([1, 2].map(() => codeOf(client.members.list(SHORT)))))
+    expect(code, "a list").to.be.oneOf(UNDECIDED);
+  const waiting = [1, 2].map(async () => (await client.members.list()).map((member) => member.name));
+  release();
+  expect(await changed).to.equal("none");
+  const [one = [], other] = await Promise.all(waiting);
+  expect(other).to.deep.equal(one);
+  return one;
+}
+
+describe("a change of the members that is not committed, and may yet be truncated (R21, C8)", () => {
+  it("a new member is in no linearizable list", () =>
+    simulate({}, async (cluster) => {
+      const listed = await listedOnceCommitted(cluster, (members) =>
+        members.add("n4", { peer: freePeer(cluster) }),
+      );
+      expect(listed).to.have.members([...cluster.names, "n4"]);
+    }));
+
+  it("a removal is in no linearizable list", () =>
+    simulate({}, async (cluster, { name }) => {
+      const [leaving = ""] = cluster.others(name);
+      const listed = await listedOnceCommitted(cluster, (members) => members.remove(leaving));
+      expect(listed).to.have.members(cluster.others(leaving));
+    }));
+
+  for (const kind of ["add", "update"] as const) {
+    it(`an ${kind} that is asked for again is not told as done`, () =>
+      simulate({}, async (cluster, { name: leader }) => {
+        const client = await cluster.connect();
+        await client.put("k", "v");
+        const { lastIndex } = await cluster.settled();
+        const [name, peer] = [kind === "add" ? "n4" : (cluster.others(leader)[0] ?? ""), freePeer(cluster)];
+        const change = (options = {}) => client.members[kind](name, { peer, ...options });
+        const release = cluster.holdLog(...cluster.others(leader));
+        expect(await codeOf(change(SHORT))).not.to.equal("none");
+        expect((await cluster.status(leader)).lastIndex).to.be.above(lastIndex);
+        expect(await codeOf(change({ timeoutMs: 1_000 })), "asked again").not.to.equal("none");
+        release();
+        expect((await change()).find((member) => member.name === name)?.peer).to.equal(peer);
+      }));
+  }
+});

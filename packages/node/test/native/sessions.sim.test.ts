@@ -1,0 +1,132 @@
+import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import {
+  EVERYTHING,
+  getRequest,
+  leaseGrantRequest,
+  putRequest,
+  sessionCloseRequest,
+  sessionKeepAliveRequest,
+  sessionOpenRequest,
+  singleKey,
+  txnRequest,
+} from "@raftkv/protocol";
+import { RawClient } from "../support/raw-client.js";
+import { askSettled } from "../support/simulated.js";
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const key = bytes("k");
+const TTL_MS = 600_000;
+
+/** Runs a test with a client of the leader. */
+function withClient(
+  test: (client: RawClient, cluster: SimulatedCluster, leader: string) => Promise<void>,
+): Promise<void> {
+  return simulate({}, async (cluster, { name }) =>
+    test(await RawClient.greeted(cluster.endpoint(name)), cluster, name),
+  );
+}
+
+async function openSession(client: RawClient, ttlMs = TTL_MS): Promise<number> {
+  const opened = await client.one(sessionOpenRequest(1, 0, ttlMs));
+  return opened.op === 11 ? opened.session : expect.fail(JSON.stringify(opened));
+}
+
+describe("sessions (F3)", () => {
+  it("give a retry its first answer, also over another leader, and carry nothing out again", () =>
+    withClient(async (client, cluster, leader) => {
+      const session = await openSession(client);
+      const write = putRequest(2, 0, key, bytes("v"), 0, true);
+      const first = await client.one(write, { session, answeredBelow: 2 });
+      expect(first).to.deep.include({ op: 1, previous: null });
+      await cluster.stop(leader);
+      const retry = await askSettled(cluster, write, { session, answeredBelow: 2 });
+      expect(retry).to.deep.equal(first);
+      const read = await askSettled(cluster, getRequest(9, 0, key, true), { session, answeredBelow: 2 });
+      expect(read.op === 2 && read.version, "put once").to.equal(1);
+    }));
+
+  it("forget answers that the client has, and say so of a retry (C1)", () =>
+    withClient(async (client) => {
+      const session = await openSession(client);
+      const write = putRequest(2, 0, key, bytes("v"));
+      await client.one(write, { session, answeredBelow: 2 });
+      await client.one(putRequest(3, 0, key, bytes("w")), { session, answeredBelow: 3 });
+      const reply = await client.one(write, { session, answeredBelow: 3 });
+      expect(reply).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN", retryable: false });
+    }));
+
+  it("refuse a batch until its predecessor is carried out, and take it then (F3)", () =>
+    withClient(async (client) => {
+      const place = { session: await openSession(client), answeredBelow: 2 };
+      const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
+      const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
+      expect(await client.one(second, place)).to.deep.include({ op: 0, code: "OUT_OF_ORDER" });
+      await client.one(putRequest(2, 0, key, bytes("1")), place);
+      expect(await client.one(second, place)).to.deep.include({ op: 5, succeeded: true });
+      expect(await client.one(txnRequest(4, 0, { compares: [], then: [put], else: [] }, 3))).to.deep.include({
+        op: 0,
+        code: "INVALID_ARGUMENT",
+      });
+    }));
+
+  it("take a batch behind one that only read: that is an entry as well (F3)", () =>
+    withClient(async (client) => {
+      const place = { session: await openSession(client), answeredBelow: 2 };
+      const get = { kind: "get", ...EVERYTHING, range: singleKey(key) } as const;
+      const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
+      for (const request of [
+        txnRequest(2, 0, { compares: [], then: [get], else: [] }),
+        txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2),
+      ])
+        expect(await client.one(request, place)).to.deep.include({ op: 5, succeeded: true });
+    }));
+
+  it("refuse a batch for good when its predecessor was, also when that is answered meanwhile (F3)", () =>
+    withClient(async (client) => {
+      const session = await openSession(client);
+      const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
+      const first = txnRequest(2, 0, { compares: [], then: [{ ...put, lease: 999_999 }], else: [] });
+      const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
+      const failed = { op: 0, code: "PREDECESSOR_FAILED", retryable: false };
+      expect(await client.one(first, { session, answeredBelow: 2 })).to.include({ code: "LEASE_NOT_FOUND" });
+      expect(await client.one(second, { session, answeredBelow: 2 })).to.deep.include(failed);
+      expect(await client.one(second, { session, answeredBelow: 3 })).to.deep.include(failed);
+    }));
+
+  it("end when they are closed, and when nobody keeps them alive; what comes then is not carried out", () =>
+    withClient(async (client, cluster, leader) => {
+      const closed = await openSession(client);
+      const place = { session: closed, answeredBelow: 2 };
+      expect(await client.one(sessionKeepAliveRequest(2, 0), place)).to.deep.include({
+        op: 13,
+        ttlMs: TTL_MS,
+      });
+      expect(await cluster.metric(leader, "raftkv_sessions")).to.equal(1);
+      expect(await client.one(sessionCloseRequest(3, 0), place)).to.deep.include({ op: 12 });
+      const expired = { op: 0, code: "SESSION_EXPIRED", retryable: true };
+      expect(await client.one(putRequest(4, 0, key, bytes("v")), place)).to.deep.include(expired);
+      const short = await openSession(client, 100);
+      await until("it expires", async () => (await cluster.metric(leader, "raftkv_sessions")) === 0);
+      const late = await client.one(leaseGrantRequest(5, 0, 1_000), { session: short, answeredBelow: 2 });
+      expect(late).to.deep.include(expired);
+      expect(await client.one(sessionCloseRequest(6, 0))).to.deep.include({ code: "INVALID_ARGUMENT" });
+      expect(await cluster.metric(leader, "raftkv_leases")).to.equal(0);
+    }));
+
+  it("outlive a change of leader: nobody could keep them alive without one (F5)", () =>
+    withClient(async (client, cluster, leader) => {
+      const ttlMs = 1_500;
+      const session = await openSession(client, ttlMs);
+      await cluster.settled();
+      const [follower = ""] = cluster.others(leader);
+      await cluster.stop(follower);
+      await cluster.stop(leader);
+      await pause(2 * ttlMs);
+      await cluster.start(follower);
+      const reply = await askSettled(cluster, sessionKeepAliveRequest(2, 0), { session, answeredBelow: 2 });
+      expect(reply).to.deep.include({ op: 13, ttlMs });
+    }));
+});

@@ -1,0 +1,115 @@
+import { PATIENCE_MS, until } from "@raftkv/kit";
+import { simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import type { ServiceConnection } from "@raftkv/node";
+import { watchRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { WATCH } from "../../auth/requests.js";
+import { loggedIn, outcome, passwordOf } from "../../auth/support.js";
+import { put, write } from "../../support/service-calls.js";
+import { asProtocol, ask } from "../../support/simulated.js";
+
+/** The follower gets no entries however long a read waits, so any deadline shows the same. */
+const SHORT_MS = 100;
+
+/** Returns the value that a serializable read finds, or the code of its refusal. */
+function read(connection: ServiceConnection, deadlineMs: number, isLarge = false): Promise<string> {
+  return new Promise((resolve) => {
+    connection.read({
+      linearizable: false,
+      deadlineMs,
+      isLarge,
+      run({ store }) {
+        resolve(String(Buffer.from(store.get(Buffer.from("k"))?.value ?? [])));
+        return 0;
+      },
+      refused: ({ code }) => resolve(code),
+    });
+  });
+}
+
+const ownValue = (cluster: SimulatedCluster, name: string, deadlineMs: number) =>
+  asProtocol(cluster, name, (connection) => read(connection, deadlineMs));
+
+/** Gives a follower the value "old", and then keeps the leader's entries from it until `feed` is called. */
+async function starveFollower(cluster: SimulatedCluster): Promise<{ follower: string; feed: () => void }> {
+  const { name } = await cluster.leader();
+  const [follower = ""] = cluster.others(name);
+  await asProtocol(cluster, follower, (connection) => write(connection, put("k", "old")));
+  await cluster.settled();
+  return { follower, feed: cluster.cut(name, follower, "bulk") };
+}
+
+describe("a follower that hears its leader and gets no entries", () => {
+  it("refuses a read whose time is over before it has a write that it answered (C10)", () =>
+    simulate({}, async (cluster) => {
+      const { feed, follower } = await starveFollower(cluster);
+      await asProtocol(cluster, follower, async (connection) => {
+        // The first read of a connection is deferred, and would be refused there.
+        expect(await read(connection, PATIENCE_MS)).to.equal("old");
+        await write(connection, put("k", "new"));
+        for (const isLarge of [false, true])
+          expect(await read(connection, SHORT_MS, isLarge)).to.equal("TIMEOUT");
+      });
+      const patient = ownValue(cluster, follower, PATIENCE_MS);
+      expect(await ownValue(cluster, follower, SHORT_MS)).to.equal("TIMEOUT");
+      feed();
+      expect(await patient).to.equal("new");
+    }));
+
+  it("saves no snapshot without a write that it answered (C10)", () =>
+    simulate({}, async (cluster) => {
+      const { feed, follower } = await starveFollower(cluster);
+      await asProtocol(cluster, follower, (connection) => write(connection, put("k", "new")));
+      const revisions: number[] = [];
+      const saved = cluster.inNode(follower, (_node, service) =>
+        service.saveSnapshot(async () => void revisions.push(service.data()?.store.revision ?? 0)),
+      );
+      await ownValue(cluster, follower, SHORT_MS);
+      expect(revisions).to.deep.equal([]);
+      feed();
+      expect(await saved).to.equal(null);
+      expect(revisions[0]).to.equal((await cluster.leader()).revision);
+    }));
+
+  it("shows nothing from before a write that it answered before it was killed (C10, S3)", () =>
+    simulate({}, async (cluster) => {
+      const { feed, follower } = await starveFollower(cluster);
+      await asProtocol(cluster, follower, (connection) => write(connection, put("k", "new")));
+      cluster.kill(follower);
+      cluster.launch(follower);
+      await until("it follows", async () => (await cluster.status(follower)).leader);
+      expect(await ownValue(cluster, follower, SHORT_MS)).to.equal("TIMEOUT");
+      const watch = (deadlineMs: number, fromRevision = 0) =>
+        ask(cluster, follower, watchRequest(1, deadlineMs, { ...WATCH, fromRevision }));
+      expect(outcome(await watch(SHORT_MS))).to.equal("UNAVAILABLE");
+      expect(outcome(await watch(SHORT_MS, 1))).to.equal("ok");
+      const fromNow = watch(PATIENCE_MS);
+      await ownValue(cluster, follower, SHORT_MS);
+      feed();
+      expect(await ownValue(cluster, follower, PATIENCE_MS)).to.equal("new");
+      expect(await fromNow).to.include({ revision: (await cluster.leader()).revision });
+    }));
+
+  it("gives no final denial for what may have been granted meanwhile (A2)", () =>
+    simulate({ settings: { statusAccess: "root" } }, async (cluster, { name: leader }) => {
+      const [follower = ""] = cluster.others(leader);
+      const { auth } = await cluster.connect({ user: "root", password: passwordOf("root") });
+      for (const name of ["root", "ann"]) await auth.addUser(name, passwordOf(name));
+      await auth.grant("root", "root");
+      await auth.enable();
+      await cluster.settled();
+      const ann = await loggedIn(cluster.endpoint(follower), "ann");
+      const authorization = `Basic ${Buffer.concat([Buffer.from("ann:"), passwordOf("ann")]).toString("base64")}`;
+      const asked = async () => [
+        outcome(await ann.one(watchRequest(1, 0, WATCH))),
+        (await cluster.page(follower, "/v1/status", { authorization })).status,
+      ];
+      const feed = cluster.cut(leader, follower, "bulk");
+      await auth.grant("ann", "root");
+      expect(await asked()).to.deep.equal(["UNAVAILABLE", 503]);
+      feed();
+      await cluster.settled();
+      expect(await asked()).to.deep.equal(["ok", 200]);
+    }));
+});

@@ -1,0 +1,160 @@
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { Op, leaderTransferRequest, leaseTimeToLiveRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { askLeader, put, revisionOf, versionOf, write } from "../support/service-calls.js";
+import { asProtocol } from "../support/simulated.js";
+import { toyProtocol } from "../support/toy-protocol.js";
+
+const KEYS = Array.from({ length: 20 }, (_, at) => `key/${at}`);
+
+const forwardSockets = ({ world }: SimulatedCluster) =>
+  [...world.network.sockets].filter(({ lane }) => lane === "forward");
+
+const writeAll = (cluster: SimulatedCluster, name: string, keys: readonly string[]): Promise<number[]> =>
+  asProtocol(cluster, name, (connection) =>
+    Promise.all(keys.map(async (key) => revisionOf(await write(connection, put(key))))),
+  );
+
+async function expectOnce(cluster: SimulatedCluster, name: string, keys: readonly string[]): Promise<void> {
+  const versions = await asProtocol(cluster, name, (connection) =>
+    Promise.all(keys.map((key) => versionOf(connection, key, true))),
+  );
+  expect(versions).to.deep.equal(keys.map(() => 1));
+}
+
+/** Has the leader carry out a follower's writes, and holds back the answers. `loseAnswers` resets their connection. */
+async function writeUnanswered(cluster: SimulatedCluster, leader: string, follower: string) {
+  const [opened = 0] = await writeAll(cluster, follower, ["opens the lane"]);
+  const mend = cluster.cut(leader, follower, "forward");
+  const revisions = writeAll(cluster, follower, KEYS);
+  await until(
+    "the writes are applied",
+    async () => (await cluster.status(follower)).revision === opened + KEYS.length,
+  );
+  const loseAnswers = (): void => {
+    for (const socket of forwardSockets(cluster)) socket.reset();
+    mend();
+  };
+  return { revisions, loseAnswers };
+}
+
+describe("the writes and reads of another protocol, while members lag or fail", () => {
+  it("dial no lane for writes before there is one", () =>
+    simulate({}, async (cluster, { name }) => {
+      await pause(1_000);
+      expect(forwardSockets(cluster)).to.have.length(0);
+      await writeAll(cluster, cluster.others(name)[0] ?? "", ["k"]);
+      expect(forwardSockets(cluster), "the two ends of one connection").to.have.length(2);
+    }));
+
+  it("are taken at every member, which shows them at once to every kind of read (C10)", () =>
+    simulate({}, async (cluster, { name: leader }) => {
+      // The leader's answer reaches the second follower before the entry does.
+      for (const [at, name] of cluster.others(leader).entries())
+        cluster.world.network.impair({
+          from: cluster.machine(leader),
+          to: cluster.machine(name),
+          lane: "bulk",
+          delayMs: at * 10,
+        });
+      for (const name of cluster.names) {
+        await asProtocol(cluster, name, async (connection, service) => {
+          for (let at = 0; at < 6; at += 1) {
+            const revision = revisionOf(await write(connection, put(`${name}/${at}`)));
+            expect(service.revision).to.be.at.least(revision);
+            expect(await versionOf(connection, `${name}/${at}`, at % 2 === 0), `${name}/${at}`).to.equal(1);
+          }
+        });
+      }
+    }));
+
+  it("are carried out once when they are sent again over a new connection, and give their permits back (F3, C2)", () =>
+    simulate({}, async (cluster, { name: leader }) => {
+      const [follower = ""] = cluster.others(leader);
+      const { loseAnswers, revisions } = await writeUnanswered(cluster, leader, follower);
+      loseAnswers();
+      expect(new Set(await revisions).size).to.equal(KEYS.length);
+      await expectOnce(cluster, follower, KEYS);
+      for (const name of cluster.names)
+        expect(await cluster.metric(name, "raftkv_append_inflight_bytes"), name).to.equal(0);
+    }));
+
+  it("are carried out once when a killed leader left them unanswered, or when they came without a leader (F3)", () =>
+    simulate({}, async (cluster, { name: leader }) => {
+      const [follower = ""] = cluster.others(leader);
+      const { loseAnswers, revisions } = await writeUnanswered(cluster, leader, follower);
+      cluster.kill(leader);
+      loseAnswers();
+      await Promise.all([revisions, writeAll(cluster, follower, ["between"])]);
+      await expectOnce(cluster, follower, [...KEYS, "between"]);
+    }));
+
+  it("are carried out once when the leader itself took them while it handed over", () =>
+    simulate({}, async (cluster, { name: leader }) => {
+      const keys: string[] = [];
+      await asProtocol(cluster, leader, async (connection) => {
+        let isOver = false;
+        const request = leaderTransferRequest(1, 0, cluster.others(leader)[0] ?? "");
+        const transfer = askLeader(connection, request).finally(() => (isOver = true));
+        const writes: Promise<unknown>[] = [];
+        for (let isLast = false; !isLast; await pause(1)) {
+          isLast = isOver;
+          writes.push(write(connection, put(`key/${keys.length}`)));
+          keys.push(`key/${keys.length}`);
+        }
+        expect(await transfer).to.include({ op: Op.leaderTransfer });
+        await Promise.all(writes);
+      });
+      await expectOnce(cluster, leader, keys);
+    }));
+
+  it("learn the time that a lease has left while large reads fill the leader's queue (C5)", () =>
+    simulate({}, async (cluster, { name: leader }) => {
+      const granted = await asProtocol(cluster, leader, (connection) =>
+        write(connection, { kind: "leaseGrant", ttlMs: 600_000 }),
+      );
+      if (granted.kind !== "leaseGrant") expect.fail(JSON.stringify(granted));
+      await asProtocol(cluster, leader, (scanner) => {
+        const endless = {
+          linearizable: false,
+          deadlineMs: 0,
+          isLarge: true,
+          run: () => new Promise(() => undefined),
+        };
+        for (let count = 0; count < 32; count += 1)
+          scanner.query({ ...endless, send: () => 0, refused: ({ code }) => expect.fail(code) });
+      });
+      // The follower's lane is new, so the leader sees a client that has had no reply yet.
+      const request = leaseTimeToLiveRequest(1, 0, granted.lease, false);
+      const reply = await asProtocol(cluster, cluster.others(leader)[0] ?? "", (connection) =>
+        askLeader(connection, request),
+      );
+      expect(reply).to.include({ ttlMs: 600_000 });
+    }));
+
+  it("never send what was read while the leader's lease ran out (R19)", () => {
+    const parts = { protocols: [toyProtocol] };
+    return simulate({ partsOf: { n1: parts, n2: parts, n3: parts } }, async (cluster, { name }) => {
+      const client = await cluster.connect();
+      await client.put("k", "current");
+      await client.leaderLeases.on({ marginPercent: 50 });
+      await until("the leader has a lease", async () => (await cluster.status(name)).leaseRemainingMs > 0);
+      const before = await cluster.metric(name, "raftkv_lease_reads_total");
+      const process = cluster.machine(name).process ?? expect.fail("the leader does not run");
+      await cluster.inNode(name, (_node, service) => {
+        const store = service.data()?.store ?? expect.fail("the leader has no store");
+        const get = store.get.bind(store);
+        // The process pauses beyond its lease of 250 ms, as a deposed leader might, and finds an outdated value.
+        store.get = (key) => {
+          store.get = get;
+          process.nowMs += 300;
+          return { ...get(key)!, value: Buffer.from("outdated") };
+        };
+      });
+      expect(await cluster.page(name, "/toy/k")).to.deep.equal({ status: 200, text: "current" });
+      expect(await cluster.metric(name, "raftkv_lease_reads_total")).to.be.above(before);
+    });
+  });
+});
