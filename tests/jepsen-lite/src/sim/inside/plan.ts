@@ -13,7 +13,7 @@ const KIB = 1024;
 const DRIFT_MAX = 0.004;
 
 export interface Plan {
-  readonly cluster: Required<SimulatedClusterOptions>;
+  readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
   readonly electionTimeoutMs: number;
   readonly workloads: readonly Workload[];
   /** The longest pause of a client between two operations. */
