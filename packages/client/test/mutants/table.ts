@@ -272,7 +272,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: "requests/send-queue.ts",
     original: "welcome.version < VERSION_OF_STREAMS",
     replacement: "welcome.version > VERSION_OF_STREAMS",
-    tests: ["stream/outages"],
+    tests: ["stream/older-node"],
   },
   {
     rule: "F3",
