@@ -17,5 +17,6 @@ export const WORKLOADS: readonly Workload[] = [
 /** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
   if (!drawn.includes(users)) return drawn;
-  return [users, ...drawn.filter((other) => other === keeper || REAL.some((real) => real === other))];
+  const withLogin: readonly Workload[] = [keeper, ...REAL.filter(({ name }) => name !== "etcd")];
+  return [users, ...drawn.filter((other) => withLogin.includes(other))];
 }
