@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import * as kit from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import * as sim from "@raftkv/kit/sim";
@@ -12,15 +14,22 @@ const GUEST = "tests/jepsen-lite/src/sim/inside/run.ts";
 
 export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line) => void) => Promise<Outcome>;
 
-/** A mutant's build has no marks, because they may quote the same text. */
 export function patchesOf(mutant: Mutant | null): Patch[] {
-  const own = mutant === null ? MARK_PATCHES : [{ ...mutant, file: `packages/${mutant.file}` }];
+  const own = mutant === null ? MARK_PATCHES : withBug({ ...mutant, file: `packages/${mutant.file}` });
   return [...own, ...THRESHOLD_PATCHES, ...LAG_PATCHES];
 }
 
 /** Bundles the product with the workloads and faults. */
 export function build(mutant: Mutant | null): Promise<Bundle> {
   return sim.bundle({ guest: GUEST, patches: patchesOf(mutant) });
+}
+
+/** Ambushes need the marks, so a mutant's build lacks only the marks that would change the text that the bug quotes. */
+function withBug(bug: Patch): Patch[] {
+  const code = readFileSync(join(sim.ROOT, bug.file), "utf8");
+  const marked = ({ original, replacement }: Patch): string => code.replace(original, () => replacement);
+  const fits = (mark: Patch): boolean => mark.file !== bug.file || sim.misfitOf(bug, marked(mark)) === null;
+  return [...MARK_PATCHES.filter(fits), bug];
 }
 
 export function load(bundle: Bundle): RunSeed {

@@ -63,7 +63,7 @@ export function loadProduct<Guest>(
     random,
     local: <T>(create: () => T): T => currentProcess().local(create),
     lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
-    mark: (name: string): void => void runningWorld()?.marks.add(name),
+    mark: (name: string): void => runningWorld()?.mark(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),
   };
   const scope = { ...GLOBALS, exports, require, __simulator: simulator };

@@ -16,8 +16,10 @@ const CHANGE = { limitMs: 120_000, everyMs: 300 };
 export class Operator {
   /** The member that was elected in the highest term. */
   leader: string | null = null;
-  /** The one member whose store may get flipped bits. */
+  /** The one member whose disk may be damaged. */
   damaged: string | null = null;
+  /** The member whose log is damaged or gone. */
+  lost: string | null = null;
   readonly mayRunOutOfSpace = new Set<string>();
   readonly #cluster: SimulatedCluster;
   readonly #plan: Plan;
@@ -41,6 +43,11 @@ export class Operator {
     const { world } = this.#cluster;
     if (text.startsWith("fatal") && !this.#isExcused(source, text))
       world.fail(new Error(`${source}: ${text}`));
+    // Healing would otherwise hide every bug that corrupts a store.
+    if (text.includes("its store is damaged") && source !== this.damaged)
+      world.fail(new Error(`${source} has damaged its own store: ${text}`));
+    if (source === this.lost && text.startsWith("info: the cluster has formed"))
+      world.fail(new Error(`${source} takes part although it has lost its log`));
     const term = Number(ELECTED.exec(text)?.[1] ?? 0);
     if (term === 0) return;
     const other = this.#leaders.get(term) ?? source;
@@ -67,6 +74,19 @@ export class Operator {
     this.#isChanging = true;
     await act();
     this.#isChanging = false;
+  }
+
+  async replace(name: string, prefersAddingFirst: boolean): Promise<void> {
+    const isWitness = this.#cluster.settings.get(name)?.witness === true;
+    // Witnesses must stay fewer than half of the voters.
+    const isAddedFirst = this.#plan.cluster.witnesses > 0 ? !isWitness : prefersAddingFirst;
+    this.#cluster.world.tell(
+      "fault",
+      `${name} is replaced, ${isAddedFirst ? "after" : "before"} its successor is added`,
+    );
+    if (isAddedFirst) await this.add(isWitness);
+    await this.remove(name);
+    if (!isAddedFirst) await this.add(isWitness);
   }
 
   async add(witness: boolean): Promise<void> {
@@ -122,6 +142,7 @@ export class Operator {
     const { code, message, stack } = error as NodeJS.ErrnoException;
     world.tell(name, `the process ends with ${code}: ${message}`);
     if (code === "REMOVED" && this.#leaving.has(name)) return;
+    if ((code === "WAL_CORRUPT" || code === "LOG_CORRUPT") && name === this.lost) return;
     if (!this.#isExcused(name, `${code} ${message}`))
       return world.fail(new Error(`${name} has failed: ${stack}`));
     driver.post(() => void pause(RESTART_MS).then(() => this.revive(name)));

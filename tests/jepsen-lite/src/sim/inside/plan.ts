@@ -4,6 +4,7 @@ import type { Random } from "@raftkv/kit";
 import type { Machine, SimulatedClusterOptions, World } from "@raftkv/kit/sim";
 import type { Overrides } from "../outcome.js";
 import { FAULTS } from "./faults/all.js";
+import { ambush } from "./faults/ambush.js";
 import type { Fault } from "./faults/fault.js";
 import { WORKLOADS, compatible } from "./workloads/all.js";
 import type { Workload } from "./workloads/workload.js";
@@ -11,6 +12,25 @@ import type { Workload } from "./workloads/workload.js";
 const KIB = 1024;
 /** The checkers of leases and of ages allow for a drift of one percent. */
 const DRIFT_MAX = 0.004;
+/** These workloads read no old revisions, so the leader may compact the history under them. */
+const WITHOUT_HISTORY = [
+  "register",
+  "append",
+  "bank",
+  "set",
+  "counter",
+  "increment",
+  "appender",
+  "stream",
+  "calendar",
+];
+/** With these settings, a member needs a snapshot after almost every fault. */
+const SHORT_LOG = {
+  checkpointEntries: 20,
+  logKeepEntries: 0,
+  logKeepActiveBytes: 0,
+  walSegmentBytes: 16 * KIB,
+};
 
 export interface Plan {
   readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
@@ -32,7 +52,11 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
   const drawn = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
+  const historyKeepMs = random.pick([100, 1_000]);
+  if (workloads.every(({ name }) => WITHOUT_HISTORY.includes(name)))
+    Object.assign(settings, { historyKeepMs });
   const faults = drawFaults(random, workloads);
+  if (random.chance(0.3) && !faults.includes(ambush)) faults.push(ambush);
   return {
     cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
     electionTimeoutMs,
@@ -78,6 +102,7 @@ function drawSettings(random: Random): Record<string, string | number> {
     checkpointIntervalMs: random.pick([500, 3_000, 60_000]),
     logKeepEntries: random.pick([0, 10, 100, 100_000]),
     logKeepActiveBytes: random.pick([0, 16, 1024]) * KIB,
+    logKeepSnapshotBytes: random.pick([0, 1024]) * KIB,
     hashCheckIntervalMs: random.pick([0, 2_000, 10_000]),
     snapshotBytesPerSecond: random.pick([64, 4096]) * KIB,
     snapshotIdleMs: random.pick([1_000, 10_000]),
@@ -88,6 +113,7 @@ function drawSettings(random: Random): Record<string, string | number> {
     etcdRequestBytes: random.pick([1, 1024]) * KIB,
     requestTimeoutMs: random.pick([1_000, 5_000]),
     clientSilenceMs: random.pick([3_000, 30_000]),
+    ...(random.chance(0.15) ? SHORT_LOG : {}),
   };
 }
 

@@ -59,7 +59,16 @@ export async function runSeed(
     failure = product.locate((error as Error).stack ?? String(error));
   }
   const { callbacks, marks, nowMs: virtualMs, traceHash: trace } = world;
-  return { seed, trace, virtualMs, callbacks, operations, plan: describe(plan), marks: [...marks], failure };
+  return {
+    seed,
+    trace,
+    virtualMs,
+    callbacks,
+    operations,
+    plan: describe(plan),
+    marks: [...marks.keys()],
+    failure,
+  };
 }
 
 async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void> {
@@ -71,6 +80,8 @@ async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void>
   const over = new AbortController();
   const scene = { cluster, operator, plan, client, over: over.signal };
   const nemeses = Array.from({ length: plan.nemeses }, () => nemesis({ ...scene, random: random.fork() }));
+  for (const fault of plan.faults)
+    if (fault.isStanding === true) nemeses.push(fault.strike({ ...scene, random: random.fork() }));
   for (const one of nemeses) one.catch((error: unknown) => cluster.world.fail(error));
   await pause(plan.faultsMs, { signal: load.signal }).catch(() => undefined);
   if (load.failure !== null) throw load.failure;
@@ -101,16 +112,23 @@ async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void>
 
 async function nemesis(scene: Scene): Promise<void> {
   const { over, plan, random } = scene;
-  while (plan.faults.length > 0) {
+  const faults = plan.faults.filter(({ isStanding }) => isStanding !== true);
+  while (faults.length > 0) {
     await last(scene, random.magnitude(20, 4 * plan.electionTimeoutMs));
     if (over.aborted) return;
-    await random.pick(plan.faults).strike(scene);
+    await random.pick(faults).strike(scene);
   }
 }
 
 async function compareReplicas(cluster: SimulatedCluster): Promise<void> {
   await until("every member runs", () => cluster.running.length === cluster.names.length);
   await cluster.settled();
+  const listed = (names: readonly string[]): string => names.toSorted().join();
+  await until("every member knows the members", async () =>
+    (await cluster.statuses()).every(
+      ({ members }) => listed(members.map(({ name }) => name)) === listed(cluster.names),
+    ),
+  );
   const statuses = await cluster.converged();
   if (new Set(statuses.map(({ stateHash }) => stateHash)).size === 1) return;
   const hashes = statuses.map(

@@ -44,8 +44,10 @@ export class World {
   readonly random: Random;
   readonly network: Network;
   readonly lines: Line[] = [];
-  /** The names of the marks that were reached. */
-  readonly marks = new Set<string>();
+  /** How often each mark was reached. */
+  readonly marks = new Map<string, number>();
+  /** Is called inside the callback that reaches a mark, so it must not settle a promise of another process. */
+  onMark: (name: string, count: number) => void = () => undefined;
   onLine: (line: Line) => void = () => undefined;
   nowMs = 0;
   current: Process | null = null;
@@ -73,6 +75,12 @@ export class World {
     const line = { atMs: this.current?.nowMs ?? this.nowMs, source, text };
     this.lines.push(line);
     this.onLine(line);
+  }
+
+  mark(name: string): void {
+    const count = (this.marks.get(name) ?? 0) + 1;
+    this.marks.set(name, count);
+    this.onMark(name, count);
   }
 
   trace(value: number): void {

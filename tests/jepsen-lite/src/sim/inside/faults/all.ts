@@ -1,7 +1,9 @@
+import { ambush } from "./ambush.js";
 import { comeback, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip } from "./disks.js";
 import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset } from "./links.js";
+import { logDamage, wipe } from "./losses.js";
 import { leases, member, transfer } from "./members.js";
 import { clock, kill, lag, powerLoss, stall, stop, throttle } from "./processes.js";
 
@@ -28,4 +30,7 @@ export const FAULTS: readonly Fault[] = [
   transfer,
   leases,
   member,
+  wipe,
+  logDamage,
+  ambush,
 ];

@@ -20,6 +20,8 @@ export interface Scene {
 
 export interface Fault {
   readonly name: string;
+  /** Whether the fault strikes once, beside the others, and lasts until the faults are to stop. */
+  readonly isStanding?: boolean;
   /** Causes the fault, and resolves once it is over. */
   strike(scene: Scene): Promise<void>;
 }

@@ -41,14 +41,6 @@ export const member: Fault = {
   strike(scene) {
     const { operator, random } = scene;
     const leaving = victim(scene);
-    return operator.change(async () => {
-      const { witness = false } = scene.cluster.settings.get(leaving) ?? {};
-      // Witnesses must stay fewer than half of the voters.
-      const isAddedFirst = scene.plan.cluster.witnesses > 0 ? witness === false : random.chance(0.5);
-      tell(scene, `${leaving} is replaced, ${isAddedFirst ? "after" : "before"} its successor is added`);
-      if (isAddedFirst) await operator.add(witness === true);
-      await operator.remove(leaving);
-      if (!isAddedFirst) await operator.add(witness === true);
-    });
+    return operator.change(() => operator.replace(leaving, random.chance(0.5)));
   },
 };

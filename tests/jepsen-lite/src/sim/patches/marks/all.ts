@@ -1,12 +1,21 @@
 // Marks in the product's rare branches. A long run fails if no seed reaches one, because that branch was then not tested.
 import type { Patch } from "@raftkv/kit/sim";
 import { CLIENT_MARKS } from "./clients.js";
+import { DISK_MARKS } from "./disks.js";
 import { FORWARDING_MARKS } from "./forwarding.js";
 import type { Mark } from "./mark.js";
 import { READ_MARKS } from "./reads.js";
+import { SNAPSHOT_MARKS } from "./snapshots.js";
 import { UPKEEP_MARKS } from "./upkeep.js";
 
-export const MARKS: readonly Mark[] = [...FORWARDING_MARKS, ...CLIENT_MARKS, ...READ_MARKS, ...UPKEEP_MARKS];
+export const MARKS: readonly Mark[] = [
+  ...FORWARDING_MARKS,
+  ...CLIENT_MARKS,
+  ...READ_MARKS,
+  ...UPKEEP_MARKS,
+  ...SNAPSHOT_MARKS,
+  ...DISK_MARKS,
+];
 
 export const MARK_PATCHES: readonly Patch[] = MARKS.map(({ before, file, name, when = "true" }) => ({
   file: `packages/${file}`,

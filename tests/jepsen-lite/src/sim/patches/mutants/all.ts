@@ -3,6 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { READ_MUTANTS } from "./reads.js";
+import { UPKEEP_MUTANTS } from "./upkeep.js";
 import { USER_MUTANTS } from "./users.js";
 
 export const MUTANTS: readonly Mutant[] = [
@@ -10,4 +11,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...READ_MUTANTS,
   ...USER_MUTANTS,
+  ...UPKEEP_MUTANTS,
 ];
