@@ -77,16 +77,20 @@ export class Load {
     return performance.now() - this.#originMs;
   }
 
-  /** Connects a client, retrying until a node accepts it. @throws {RaftKvError} if the load ends first. */
-  async client(options: Partial<ConnectOptions> = {}): Promise<Client> {
+  /**
+   * Connects a client, retrying until a node accepts it. The members may change meanwhile, so each attempt calls
+   * `endpoints` anew. @throws {RaftKvError} if an attempt fails that began after the load had ended.
+   */
+  async client(options: Partial<ConnectOptions> = {}, endpoints = this.#endpoints): Promise<Client> {
     const timeoutMs = options.timeoutMs ?? this.#timeoutMs;
     for (;;) {
+      const isLast = this.isEnding;
       try {
-        const client = await connect({ endpoints: [...this.#endpoints()], ...options, timeoutMs });
+        const client = await connect({ endpoints: [...endpoints()], ...options, timeoutMs });
         this.#clients.add(client);
         return this.deadlines.watch(client, timeoutMs);
       } catch (error) {
-        if (!(error instanceof RaftKvError) || this.isEnding) throw error;
+        if (!(error instanceof RaftKvError) || isLast) throw error;
         await pause(CONNECT_RETRY_MS);
       }
     }

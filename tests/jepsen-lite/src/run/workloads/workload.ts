@@ -32,15 +32,15 @@ export function ofOneNode(
   at: number,
   options: Partial<ConnectOptions> = {},
 ): () => Promise<Client> {
-  let its: { readonly endpoint: string; readonly client: Client } | null = null;
+  const wanted = (): string => load.endpoints[at % load.endpoints.length] as string;
+  let endpoint = "";
+  let client: Client | null = null;
   return async () => {
-    const { endpoints } = load;
-    const endpoint = endpoints[at % endpoints.length] as string;
-    if (its?.endpoint !== endpoint) {
-      await its?.client.close();
-      its = { endpoint, client: await load.client({ ...options, endpoints: [endpoint] }) };
+    if (client === null || endpoint !== wanted()) {
+      await client?.close();
+      client = await load.client(options, () => [(endpoint = wanted())]);
     }
-    return its.client;
+    return client;
   };
 }
 

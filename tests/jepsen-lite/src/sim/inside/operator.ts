@@ -101,7 +101,7 @@ export class Operator {
     });
     this.revive(name);
     await this.#insist(`${name} gets its vote`, async ({ members }) =>
-      (await members.list()).some((member) => member.name === name && member.role !== "learner"),
+      (await members.list()).some((member) => member.name === name && member.role === "voter"),
     );
   }
 
