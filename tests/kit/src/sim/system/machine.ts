@@ -25,6 +25,8 @@ export class Machine {
   preemptionChance = 0;
   /** The longest time that a patch adds to a step of applying entries. */
   applyLagMs = 0;
+  /** A process that goes idle gets no processor for this long, as on a crowded machine. */
+  crowdedMs = 0;
   bootedAtMs = 0;
 
   constructor(world: World, name: string, address: string) {

@@ -154,6 +154,7 @@ export class Process {
   };
 
   #sleep(): void {
+    this.stall(this.machine.crowdedMs);
     const timer = this.#firstTimer();
     if (timer !== undefined)
       this.#wakeAt(this.#startedAtMs + timer.atMs / this.machine.clockRate + CLOCK_READING_MS);

@@ -5,14 +5,14 @@ import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset } from "./links.js";
 import { logDamage, wipe } from "./losses.js";
 import { leases, member, transfer } from "./members.js";
-import { clock, kill, lag, powerLoss, stall, stop, throttle } from "./processes.js";
+import { clock, crowded, kill, lag, powerLoss, stall, stop } from "./processes.js";
 
 export const FAULTS: readonly Fault[] = [
   kill,
   powerLoss,
   stop,
   stall,
-  throttle,
+  crowded,
   lag,
   clock,
   partition,

@@ -4,9 +4,9 @@ import { drawMs, last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 import { LANES, delay, lane, oneWay, partition, reset } from "./links.js";
 import { transfer } from "./members.js";
-import { kill, lag, powerLoss, stall, throttle, throttleUntil } from "./processes.js";
+import { crowd, crowded, kill, lag, powerLoss, stall } from "./processes.js";
 
-const BLOWS = [kill, powerLoss, stall, throttle, lag, diskStall, partition, oneWay, lane, delay, reset];
+const BLOWS = [kill, powerLoss, stall, crowded, lag, diskStall, partition, oneWay, lane, delay, reset];
 /** A fault waits this many election timeouts for an election. */
 const ELECTION_TIMEOUTS = 4;
 
@@ -79,10 +79,9 @@ export const comeback: Fault = {
     };
     // The followers campaign at once when they lose this connection, while the old leader still believes that it leads.
     if (!handsOver && random.chance(0.2)) resetLane("control");
-    let isBack = false;
     const besides = handsOver ? transfer.strike(scene) : undefined;
     if (random.chance(0.2)) machine.process?.stall(plan.electionTimeoutMs * random.magnitude(1, 2));
-    if (random.chance(0.7)) throttleUntil(scene, machine, () => isBack);
+    const endCrowding = random.chance(0.8) ? crowd(scene, machine) : null;
 
     await nextLeader(scene);
     const losesPackets = random.chance(0.8);
@@ -93,7 +92,9 @@ export const comeback: Fault = {
       for (const mend of mends) mend();
       await last(scene, kind === "control" ? random.magnitude(200, 1_000) : random.magnitude(10, 300));
     }
-    isBack = true;
+    // The new connections take a while to come up.
+    await last(scene, random.magnitude(200, 1_000));
+    endCrowding?.();
     await besides;
   },
 };

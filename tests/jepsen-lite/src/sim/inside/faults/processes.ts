@@ -44,30 +44,21 @@ export const clock: Fault = {
 };
 
 /**
- * Lets a machine run only for a moment in each period, as a quota of processor time does. Timers that are normally far
- * apart then fire in one turn of the event loop.
+ * Makes a process wait for a processor whenever it has been idle. Timers that are normally far apart then fire in one
+ * turn of the event loop. Returns the function that ends the fault.
  */
-export function throttleUntil(scene: Scene, machine: Machine, isOver: () => boolean): void {
-  const { cluster, plan } = scene;
-  const { world } = cluster;
-  const random = scene.random.fork();
-  const stallMs = Number(plan.cluster.settings.tickMs) * random.magnitude(1, 3);
-  tell(scene, `${machine.name} runs only every ${Math.round(stallMs)} ms`);
-  const hold = (): void => {
-    if (isOver()) return;
-    machine.process?.stall(stallMs);
-    world.at(world.nowMs + stallMs + random.magnitude(0.2, 1.5), hold);
-  };
-  hold();
+export function crowd(scene: Scene, machine: Machine): () => void {
+  machine.crowdedMs = Number(scene.plan.cluster.settings.tickMs) * scene.random.magnitude(0.5, 2);
+  tell(scene, `${machine.name} waits ${Math.round(machine.crowdedMs)} ms for a processor`);
+  return () => void (machine.crowdedMs = 0);
 }
 
-export const throttle: Fault = {
-  name: "throttle",
+export const crowded: Fault = {
+  name: "crowded",
   async strike(scene) {
-    let isOver = false;
-    throttleUntil(scene, scene.cluster.machine(victim(scene)), () => isOver);
+    const end = crowd(scene, scene.cluster.machine(victim(scene)));
     await last(scene);
-    isOver = true;
+    end();
   },
 };
 
