@@ -6,7 +6,7 @@ import type { Patch } from "@raftkv/kit/sim";
  * be derived from the constant while its module loads.
  */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
-  ["node/src/group/catch-up.ts", "FAR_ENTRIES", 0, 2, 20],
+  ["node/src/group/catch-up.ts", "FAR_ENTRIES", 0, 1, 5],
   ["node/src/group/catch-up.ts", "UNAPPLIED_MAX", 0, 8],
   ["node/src/group/catch-up.ts", "TURN_BYTES", 1, 1_024],
   ["node/src/group/catch-up.ts", "HELD_BYTES_MAX", 512, 4_096],

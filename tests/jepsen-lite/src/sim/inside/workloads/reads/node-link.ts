@@ -38,12 +38,18 @@ export class NodeLink {
   #connection: WireConnection | null = null;
   #isOpening = false;
   #lastId = 0;
+  #writes = 0;
 
   /** `at` is the node's place among the members, so the link follows when that member is replaced. */
   constructor(load: Load, at: number) {
     this.#load = load;
     this.#at = at;
     load.atClose(() => this.#connection?.close());
+  }
+
+  /** Whether a write is waiting for its reply. */
+  get isWriting(): boolean {
+    return this.#writes > 0;
   }
 
   /** Connects in the background unless the link is up. */
@@ -65,7 +71,9 @@ export class NodeLink {
     if (connection === null || connection.closed || load.isEnding) return;
     const key = `${what} at ${this.#endpoint}, sent at ${load.nowMs().toFixed(1)} ms,`;
     const exchange = async (): Promise<object> => {
+      if (op === "write") this.#writes += 1;
       const reply = await connection.send(encode((this.#lastId += 1), TIMEOUT_MS), null);
+      if (op === "write") this.#writes -= 1;
       if (reply === null) throw new RaftKvError("OUTCOME_UNKNOWN", "the connection has closed");
       const code = reply.op === REPLY_ERROR ? reply.code : null;
       if (op === "write") this.leads = code !== "NOT_LEADER" && code !== "UNAVAILABLE";

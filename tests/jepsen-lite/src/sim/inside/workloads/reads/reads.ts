@@ -3,6 +3,7 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
+import type { Load } from "../../../../run/load.js";
 import { judgement } from "../../../../run/workloads/workload.js";
 import type { Stage, Workload } from "../workload.js";
 import { HOT_KEYS, PREFIX } from "./keys.js";
@@ -14,39 +15,47 @@ import { Writer } from "./writer.js";
 /** Several bursts must fit into an election timeout, so that a deposed leader is left with entries of its own. */
 const PAUSE_MS_MAX = 300;
 const BURST_MAX = 16;
+const FINDINGS_SHOWN = 5;
 
-/** A thread runs one seed at a time. */
-let timeline = new Timeline();
+const TIMELINES = new WeakMap<Load, Timeline>();
 
 export const reads: Workload = {
   name: NAME,
   faults: ["lag", "comeback"],
   async start(stage) {
     const { isAlone, load, pauseMs, random } = stage;
-    timeline = new Timeline();
+    const timeline = new Timeline();
+    TIMELINES.set(load, timeline);
     const client = await load.client();
     if (random.chance(0.3))
       await client.leaderLeases.on({ marginPercent: random.pick([5, 50]) }).catch(excuse);
 
     const links = load.endpoints.map((_, at) => new NodeLink(load, at));
     const reader = new Reader(timeline, random.fork());
-    const readEverywhere = (key: string): void => links.forEach((link) => reader.read(link, key));
+    let lastChanged = random.pick(HOT_KEYS);
+    const readEverywhere = (key: string): void => {
+      lastChanged = key;
+      for (const link of links) reader.read(link, key);
+    };
     const writer = new Writer(timeline, random.fork(), readEverywhere);
     const onCompacted = (floor: number): void => {
       reader.floor = Math.max(reader.floor, floor);
       for (const link of links) reader.get(link, random.pick(HOT_KEYS), Math.max(1, floor - 1));
     };
-    follow(stage, client, readEverywhere).catch((error: unknown) => stage.cluster.world.fail(error));
+    follow(stage, timeline, client, readEverywhere).catch((error: unknown) =>
+      stage.cluster.world.fail(error),
+    );
 
     for (const link of links) {
       const ownKey = random.pick(HOT_KEYS);
       // The loop waits for no reply, so a leader that is cut off keeps getting requests.
       load.loop(random.fork(), Math.min(pauseMs + 50, PAUSE_MS_MAX), async () => {
         link.keepUp();
-        reader.read(link, random.pick(HOT_KEYS));
+        reader.read(link, random.chance(0.6) ? lastChanged : random.pick(HOT_KEYS));
         if (!link.leads) return writer.put(link, ownKey, true);
+        const isBurst = random.chance(link.isWriting ? 0.6 : 0.15);
         if (random.chance(0.3)) writer.scan(link);
-        const burst = random.chance(0.3) ? Math.floor(random.magnitude(1, BURST_MAX)) : 0;
+        const burst = isBurst ? Math.floor(random.magnitude(1, BURST_MAX)) : 0;
         for (let count = 0; count < burst; count += 1) writer.put(link, ownKey, false);
         // A compaction would break the watches of other workloads.
         if (isAlone && random.chance(0.1)) writer.compact(link, onCompacted);
@@ -54,18 +63,24 @@ export const reads: Workload = {
       });
     }
   },
-  async finish(_stage, client) {
+  async finish({ load }, client) {
+    const timeline = TIMELINES.get(load) as Timeline;
     const { revision } = await client.put(`${PREFIX}end`, "");
     await until("the watch has reported every change", () => timeline.knownRevision >= revision);
+    const findings = timeline.findings().slice(0, FINDINGS_SHOWN);
+    if (findings.length > 0) throw new Error(`the reads are not linearizable: ${findings.join("\n")}`);
   },
-  judge(history) {
-    const findings = timeline.findings().map((reason) => ({ kind: "not linearizable", reason }));
-    return judgement(history, findings.length === 0, `${timeline.answers.length} answers`, findings, []);
-  },
+  // The history has only the outcomes. `finish` has judged the answers.
+  judge: (history) => judgement(history, true, "linearizable", [], []),
 };
 
 /** Records every state of the keys until the client is closed. */
-async function follow({ random }: Stage, client: Client, onDeleted: (key: string) => void): Promise<void> {
+async function follow(
+  { random }: Stage,
+  timeline: Timeline,
+  client: Client,
+  onDeleted: (key: string) => void,
+): Promise<void> {
   for (;;) {
     try {
       const { entries, revision: start } = await client.getRange({ prefix: PREFIX });

@@ -76,7 +76,9 @@ export class Timeline {
         );
       const highest = proofs.at(-1) as (typeof proofs)[number];
       const isHigher = typeof placed === "number" && placed > highest.revision;
-      proofs.push(isHigher ? { revision: placed, what: answer.what } : highest);
+      // A stale get can happen to fit a later state. The next answer then gets the blame, so the get's data is named.
+      const what = answer.kind === "unreported" ? `${answer.what} with ${answer.data?.shown},` : answer.what;
+      proofs.push(isHigher ? { revision: placed, what } : highest);
     }
     return findings;
   }
