@@ -2,7 +2,7 @@ import { ambush } from "./ambush.js";
 import { comeback, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip } from "./disks.js";
 import type { Fault } from "./fault.js";
-import { clientLink, delay, lane, oneWay, partition, reset } from "./links.js";
+import { clientLink, delay, lane, oneWay, partition, reset, starve } from "./links.js";
 import { logDamage, wipe } from "./losses.js";
 import { leases, member, transfer } from "./members.js";
 import { clock, crowded, kill, lag, powerLoss, stall, stop } from "./processes.js";
@@ -18,6 +18,7 @@ export const FAULTS: readonly Fault[] = [
   partition,
   oneWay,
   lane,
+  starve,
   delay,
   clientLink,
   reset,

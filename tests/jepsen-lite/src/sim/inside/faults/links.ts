@@ -5,7 +5,7 @@ export const LANES = ["control", "bulk", "snapshot", "forward"];
 
 type Link = readonly [from: string, to: string, lane: string | null];
 
-async function impair(scene: Scene, links: readonly Link[], delayMs: number): Promise<void> {
+async function impair(scene: Scene, links: readonly Link[], delayMs: number, ms?: number): Promise<void> {
   const { cluster } = scene;
   const machine = (name: string) => (name === "driver" ? cluster.driver.machine : cluster.machine(name));
   const shown = links.map(([from, to, lane]) => `${from}>${to}${lane === null ? "" : `/${lane}`}`).join(" ");
@@ -13,7 +13,7 @@ async function impair(scene: Scene, links: readonly Link[], delayMs: number): Pr
   const ends = links.map(([from, to, lane]) =>
     cluster.world.network.impair({ from: machine(from), to: machine(to), lane, delayMs }),
   );
-  await last(scene);
+  await last(scene, ms);
   tell(scene, `mended: ${shown}`);
   for (const end of ends) end();
 }
@@ -49,6 +49,26 @@ export const oneWay: Fault = {
 export const lane: Fault = {
   name: "lane",
   strike: (scene) => impair(scene, linksOf(scene, scene.random.pick(LANES)), Infinity),
+};
+
+/** A member keeps its leader, but gets no entries or no answers for so long that its requests and sessions expire. */
+export const starve: Fault = {
+  name: "starve",
+  async strike(scene) {
+    const { cluster, operator, plan, random } = scene;
+    const name = random.pick(cluster.names.filter((other) => other !== operator.leader));
+    const starved = random.pick(["bulk", "forward"]);
+    const links = cluster.names
+      .filter((other) => other !== name)
+      .map((other): Link => [other, name, starved]);
+    await impair(
+      scene,
+      links,
+      Infinity,
+      Number(plan.cluster.settings.requestTimeoutMs) * random.magnitude(0.5, 2),
+    );
+    if (random.chance(0.5)) await reset.strike({ ...scene, focus: name });
+  },
 };
 
 export const delay: Fault = {

@@ -17,10 +17,10 @@ export const FORWARDING_MARKS: readonly Mark[] = [
     when: "call.mayBeDone",
   },
   {
-    name: "a forwarded call meets a former leader",
+    name: "a forwarded call is refused for the time being",
     file: FORWARDER,
     before: "const mayPassLater =",
-    when: 'code === "NOT_LEADER"',
+    when: 'code === "NOT_LEADER" || code === "UNAVAILABLE"',
   },
   {
     name: "a leader cannot tell the outcome of a forwarded write",
