@@ -67,6 +67,16 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "if (currentTerm < term)",
     "if (currentTerm < 0)",
   ]),
+  mutantsIn("pace/ticker.ts", "pace/ticker")(
+    "R7",
+    "the ticks that an idle follower slept through are dropped",
+    ["take(nowMs + EARLY_MS, this.#planned)", "take(nowMs + EARLY_MS)"],
+  ),
+  mutantsIn("frontend.ts", "pace/ticker")(
+    "0.2.0",
+    "a protocol given through lendTo misses the ticks of an idle node",
+    ["if (this.#frontend.parts.lendTo !== undefined) return true;", ""],
+  ),
   checked("R25", "a checksum under a damaged name passes for none", [
     " || Object.values(fields).some(looksLikeChecksum)",
     "",
