@@ -267,8 +267,10 @@ export class StateMachine {
   ): CommandResult {
     const state = this.#state;
     const reader = this.#reader;
+    // The revision is read first, because beginning the entry reveals the changes that were written ahead.
+    const { revision } = batch;
     this.#begin(batch, entry);
-    state.advance(reader.stampMs, batch.revision);
+    state.advance(reader.stampMs, revision);
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);

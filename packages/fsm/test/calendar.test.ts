@@ -87,6 +87,12 @@ describe("the calendar in the log (F11)", () => {
     expect(log.machine.revisionAt(Infinity)).to.equal(0);
   });
 
+  it("dates the deletion of a range by its own entry, and not by the entry before", async () => {
+    await log.apply(put("a", "1"), { stampMs: 1_000 });
+    await log.apply(delRange("a", "z"), { stampMs: 3_600_000 });
+    expect([3_599_999, 3_600_000].map((atMs) => log.machine.revisionAt(atMs))).to.deep.equal([2, 3]);
+  });
+
   it("F10: is no part of the state before its format, and the same afterwards on a replica that restarted", async () => {
     const [steady, restarted] = [await TestLog.open(), await TestLog.open()];
     try {

@@ -131,8 +131,8 @@ export const MUTANTS: readonly Mutant[] = [
     "          results.push(null);",
   ]),
   mutant("F2", "a command of a session that is gone does not move the applied index", "state-machine.ts", [
-    "    this.#begin(batch, entry);\n    state.advance(reader.stampMs, batch.revision);\n    if (reader.session === 0) return",
-    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    state.advance(reader.stampMs, batch.revision);\n    if (reader.session === 0) return",
+    "    this.#begin(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
+    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
   ]),
   mutant("F3", "a number below one that was seen is taken for carried out", "state/sessions.ts", [
     "    if (first !== null) return first;\n",
