@@ -1,7 +1,7 @@
 import { DEFAULT_COMMAND_LIMITS, NO_SESSION, encodeInto, encodedSize, validateCommand } from "@raftkv/fsm";
 import type { Command, CommandResult, CommittedEntry, Envelope, Op, Txn } from "@raftkv/fsm";
-import { Model } from "../model/model.js";
-import type { ModelEntry, Summary } from "../model/model.js";
+import { Model } from "@raftkv/kit/model";
+import type { ModelEntry, Summary } from "@raftkv/kit/model";
 import type { EntrySpec, InSession } from "./history.js";
 
 /** A log, and what the model says of it. */

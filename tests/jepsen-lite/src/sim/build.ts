@@ -2,12 +2,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as kit from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
+import * as model from "@raftkv/kit/model";
 import * as sim from "@raftkv/kit/sim";
 import type { Bundle, Line, Patch } from "@raftkv/kit/sim";
 import type * as Guest from "./inside/run.js";
 import type { Outcome, Overrides } from "./outcome.js";
 import { LAG_PATCHES } from "./patches/lags.js";
 import { MARK_PATCHES } from "./patches/marks/all.js";
+import { PROBE_PATCHES } from "./patches/probes.js";
 import { THRESHOLD_PATCHES } from "./patches/thresholds.js";
 
 const GUEST = "tests/jepsen-lite/src/sim/inside/run.ts";
@@ -16,7 +18,7 @@ export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line)
 
 export function patchesOf(mutant: Mutant | null): Patch[] {
   const own = mutant === null ? MARK_PATCHES : withBug({ ...mutant, file: `packages/${mutant.file}` });
-  return [...own, ...THRESHOLD_PATCHES, ...LAG_PATCHES];
+  return [...own, ...PROBE_PATCHES, ...THRESHOLD_PATCHES, ...LAG_PATCHES];
 }
 
 /** Bundles the product with the workloads and faults. */
@@ -33,7 +35,11 @@ function withBug(bug: Patch): Patch[] {
 }
 
 export function load(bundle: Bundle): RunSeed {
-  const product = sim.loadProduct<typeof Guest>(bundle, { "@raftkv/kit": kit, "@raftkv/kit/sim": sim });
+  const product = sim.loadProduct<typeof Guest>(bundle, {
+    "@raftkv/kit": kit,
+    "@raftkv/kit/model": model,
+    "@raftkv/kit/sim": sim,
+  });
   return (seed, overrides, onLine = () => undefined) =>
     product.guest.runSeed(product, seed, overrides, onLine);
 }

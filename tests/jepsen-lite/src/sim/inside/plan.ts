@@ -12,7 +12,7 @@ import type { Workload } from "./workloads/workload.js";
 const KIB = 1024;
 /** The checkers of leases and of ages allow for a drift of one percent. */
 const DRIFT_MAX = 0.004;
-/** These workloads read no old revisions, so the leader may compact the history under them. */
+/** These workloads do not depend on old revisions, so the leader may compact the history under them. */
 const WITHOUT_HISTORY = [
   "register",
   "append",
@@ -23,6 +23,9 @@ const WITHOUT_HISTORY = [
   "appender",
   "stream",
   "calendar",
+  "consumer",
+  "history",
+  "retention",
 ];
 /** With these settings, a member needs a snapshot after almost every fault. */
 const SHORT_LOG = {
@@ -52,7 +55,7 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
   const drawn = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
-  const historyKeepMs = random.pick([100, 1_000]);
+  const historyKeepMs = random.pick([100, 1_000, 10_000]);
   if (workloads.every(({ name }) => WITHOUT_HISTORY.includes(name)))
     Object.assign(settings, { historyKeepMs });
   const faults = drawFaults(random, workloads);
@@ -108,6 +111,7 @@ function drawSettings(random: Random): Record<string, string | number> {
     snapshotIdleMs: random.pick([1_000, 10_000]),
     maxInflightRequests: random.pick([2, 1_024, 1_024]),
     ticketTtlMs: random.pick([2_000, 3_600_000]),
+    maxLeaseExpiryKeys: random.pick([1, 4, 10_000]),
     watchProgressMs: random.pick([200, 30_000]),
     etcdProgressMs: random.pick([100, 500]),
     etcdRequestBytes: random.pick([1, 1024]) * KIB,

@@ -7,6 +7,8 @@ import type { Outcome, Overrides } from "../outcome.js";
 import { SimulatedLoad } from "./clients.js";
 import { last } from "./faults/fault.js";
 import type { Scene } from "./faults/fault.js";
+import { Ledger } from "./ledger/ledger.js";
+import { reportTo } from "./ledger/probe.js";
 import { Operator } from "./operator.js";
 import { calmMachine, drawMachine, drawNetwork, drawPlan } from "./plan.js";
 import type { Plan } from "./plan.js";
@@ -33,6 +35,8 @@ export async function runSeed(
   cluster.login = plan.workloads[0]?.login ?? {};
   drawNetwork(world, random);
   for (const machine of cluster.machines.values()) drawMachine(machine, random, plan);
+  const ledger = new Ledger(world);
+  reportTo(world, ledger);
   const operator = new Operator(cluster, plan, random.fork());
   world.onLine = (line) => {
     onLine(line);
@@ -50,7 +54,7 @@ export async function runSeed(
     await world.run(cluster.driver, async () => {
       const load = new SimulatedLoad(cluster, random.fork());
       const isAlone = plan.workloads.length === 1;
-      await play({ cluster, isAlone, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
+      await play({ cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
         () => (operations = load.spans.length),
       );
       load.checkDeadlines();

@@ -3,6 +3,9 @@ import { etcdModel } from "./etcd/etcd-model.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { users } from "./users/users.js";
+import { consumer } from "./state/consumer.js";
+import { history } from "./state/history.js";
+import { retention } from "./state/retention.js";
 import type { Workload } from "./workload.js";
 
 /** A heavy workload needs more data than a short run has. */
@@ -12,6 +15,9 @@ export const WORKLOADS: readonly Workload[] = [
   reads,
   users,
   keeper,
+  consumer,
+  history,
+  retention,
 ];
 
 /** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */

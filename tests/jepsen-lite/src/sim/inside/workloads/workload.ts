@@ -3,11 +3,13 @@ import type { Client } from "@raftkv/client";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { Judgement } from "../../../check/judge.js";
 import type { Stage as RealStage } from "../../../run/workloads/workload.js";
+import type { Ledger } from "../ledger/ledger.js";
 
 export interface Stage extends RealStage {
   readonly cluster: SimulatedCluster;
   /** Whether the run has only this workload. */
   readonly isAlone: boolean;
+  readonly ledger: Ledger;
 }
 
 /** A workload of jepsen-lite, or one that needs the simulated cluster. */

@@ -6,12 +6,14 @@ import { FORWARDING_MARKS } from "./forwarding.js";
 import type { Mark } from "./mark.js";
 import { READ_MARKS } from "./reads.js";
 import { SNAPSHOT_MARKS } from "./snapshots.js";
+import { STATE_MARKS } from "./state.js";
 import { UPKEEP_MARKS } from "./upkeep.js";
 
 export const MARKS: readonly Mark[] = [
   ...FORWARDING_MARKS,
   ...CLIENT_MARKS,
   ...READ_MARKS,
+  ...STATE_MARKS,
   ...UPKEEP_MARKS,
   ...SNAPSHOT_MARKS,
   ...DISK_MARKS,

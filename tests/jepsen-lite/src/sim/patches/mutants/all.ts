@@ -3,6 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { READ_MUTANTS } from "./reads.js";
+import { STATE_MUTANTS } from "./state.js";
 import { UPKEEP_MUTANTS } from "./upkeep.js";
 import { USER_MUTANTS } from "./users.js";
 
@@ -10,6 +11,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FORWARDING_MUTANTS,
   ...CLIENT_MUTANTS,
   ...READ_MUTANTS,
+  ...STATE_MUTANTS,
   ...USER_MUTANTS,
   ...UPKEEP_MUTANTS,
 ];

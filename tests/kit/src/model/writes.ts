@@ -1,7 +1,7 @@
 import type { Settings } from "@raftkv/fsm";
 import { parseChunkKey } from "@raftkv/protocol";
 import type { TxnIncrement, TxnPut } from "@raftkv/protocol";
-import type { KeyValue } from "@raftkv/store";
+import type { KeyValue } from "@raftkv/protocol";
 import { nameOf } from "./keys.js";
 import type { ModelKeys } from "./keys.js";
 import { refuse } from "./refusal.js";

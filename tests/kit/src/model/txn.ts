@@ -1,6 +1,6 @@
 import { rangeOfKey } from "@raftkv/fsm";
 import type { Compare, Get, Op, OpResult, Settings, Txn, TxnOutcome } from "@raftkv/fsm";
-import type { KeyRange, KeyValue } from "@raftkv/store";
+import type { KeyRange, KeyValue } from "@raftkv/protocol";
 import { intersect, isOne } from "./keys.js";
 import type { ModelKeys } from "./keys.js";
 import { refuse } from "./refusal.js";

@@ -1,5 +1,5 @@
 import type { StreamChange, StreamInfo, StreamSettings, TxnAppend } from "@raftkv/protocol";
-import { chunkKey, chunkRange, measureRecords } from "@raftkv/protocol";
+import { chunkKey, chunkRange, decodeChunk, measureRecords } from "@raftkv/protocol";
 import { contains, nameOf } from "./keys.js";
 import type { ModelKeys } from "./keys.js";
 import { refuse } from "./refusal.js";
@@ -9,9 +9,16 @@ interface ModelChunk {
   readonly count: number;
   readonly timestampMs: number;
   readonly bytes: number;
+  readonly value: Uint8Array;
 }
 
-interface ModelStream {
+export interface ModelRecord {
+  readonly seq: number;
+  readonly timestampMs: number;
+  readonly body: Uint8Array;
+}
+
+export interface ModelStream {
   readonly id: number;
   readonly version: number;
   readonly settings: StreamSettings;
@@ -20,7 +27,10 @@ interface ModelStream {
   readonly next: number;
   /** All that were ever appended, trimmed ones too. */
   readonly chunks: readonly ModelChunk[];
+  /** The number of chunks whose keys have been deleted. */
+  readonly swept: number;
   readonly emptySinceMs: number;
+  readonly isDeleting: boolean;
 }
 
 /** Where a command on streams takes effect. */
@@ -30,11 +40,11 @@ export interface StreamWorld {
   readonly before: ModelKeys;
   readonly revision: number;
   readonly streamsMax: number;
+  readonly chunksMax: number;
 }
 
 const NO_SETTINGS = { keepMs: 0, keepBytes: 0, keepRecords: 0, deleteEmptyMs: 0, requireFence: false };
 
-/** Streams that are so short that every trim deletes its chunks at once. */
 export class ModelStreams {
   #streams = new Map<string, ModelStream>();
   #counter = 0;
@@ -50,9 +60,15 @@ export class ModelStreams {
     return this.#streams.get(nameOf(name))?.version ?? 0;
   }
 
+  /** Also finds a stream that is being deleted. */
+  find(name: Uint8Array): ModelStream | null {
+    return this.#streams.get(nameOf(name)) ?? null;
+  }
+
   /** By ascending name. */
   all(): StreamInfo[] {
     return [...this.#streams]
+      .filter(([, { isDeleting }]) => !isDeleting)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, stream]) => infoOf(Buffer.from(name, "latin1"), stream));
   }
@@ -74,6 +90,7 @@ export class ModelStreams {
     world: StreamWorld,
   ): { first: number; next: number; timestampMs: number } {
     const stream = this.#streams.get(nameOf(name)) ?? this.#create(name, 0, 0, world);
+    if (stream.isDeleting) refuse("STREAM_DELETING", {}, name);
     const { next: first, chunks } = stream;
     const isRight =
       fence.length === 0 ? !stream.settings.requireFence : nameOf(fence) === nameOf(stream.fence);
@@ -88,8 +105,9 @@ export class ModelStreams {
     head.writeUIntLE(timestampMs, 5, 6);
     head.writeUIntLE(bytesOf(chunks), 11, 6);
     head.writeUIntLE(chunks.length, 17, 6);
-    world.keys.put(chunkKey(name, first), Buffer.concat([head, records]), 0, world.revision);
-    const chunk = { seq: first, count, timestampMs, bytes: records.length };
+    const value = Buffer.concat([head, records]);
+    world.keys.put(chunkKey(name, first), value, 0, world.revision);
+    const chunk = { seq: first, count, timestampMs, bytes: records.length, value };
     this.#streams.set(nameOf(name), { ...stream, next: first + count, chunks: [...chunks, chunk] });
     return { first, next: first + count, timestampMs };
   }
@@ -102,6 +120,10 @@ export class ModelStreams {
   ): { existed: boolean; stream: StreamInfo | null } {
     const text = nameOf(name);
     const found = this.#streams.get(text);
+    if (found?.isDeleting === true) {
+      if (change.kind === "delete") return { existed: false, stream: null };
+      refuse(change.kind === "trim" ? "STREAM_NOT_FOUND" : "STREAM_DELETING", {}, name);
+    }
     if (change.kind === "create") {
       if (found !== undefined && change.ifExists === "refuse") refuse("STREAM_EXISTS", {}, name);
       const stream = found ?? this.#create(name, change.startSeq, nowMs, world);
@@ -113,36 +135,37 @@ export class ModelStreams {
     } else if (change.kind === "fence")
       this.#streams.set(text, { ...(found ?? this.#create(name, 0, nowMs, world)), fence: change.fence });
     else if (change.kind === "trim")
-      this.#trim(name, found ?? refuse("STREAM_NOT_FOUND", {}, name), change.seq, nowMs, world.keys);
-    else if (found !== undefined) {
-      this.#trim(name, found, Infinity, nowMs, world.keys);
-      this.#streams.delete(text);
-    }
-    const after = this.#streams.get(text);
+      this.#trim(name, found ?? refuse("STREAM_NOT_FOUND", {}, name), change.seq, nowMs, world);
+    else if (found !== undefined) this.#trim(name, { ...found, isDeleting: true }, Infinity, nowMs, world);
+    const after = change.kind === "delete" ? undefined : this.#streams.get(text);
     return { existed: found !== undefined, stream: after === undefined ? null : infoOf(name, after) };
   }
 
   /** Returns how many chunks it deleted. */
   upkeep(
     { name, version, seq, nowMs }: { name: Uint8Array; version: number; seq: number; nowMs: number },
-    keys: ModelKeys,
+    world: StreamWorld,
   ): number {
-    const stream = this.#streams.get(nameOf(name));
-    if (stream === undefined) return 0;
+    const stream = this.find(name);
+    if (stream === null) return 0;
     const { deleteEmptyMs } = stream.settings;
-    if (deleteEmptyMs === 0 || stream.first < stream.next || nowMs < stream.emptySinceMs + deleteEmptyMs)
-      return version === stream.version ? this.#trim(name, stream, seq, nowMs, keys) : 0;
-    this.#streams.delete(nameOf(name));
-    return 0;
+    const isAbandoned =
+      deleteEmptyMs > 0 && stream.first === stream.next && nowMs >= stream.emptySinceMs + deleteEmptyMs;
+    const kept = isAbandoned ? { ...stream, isDeleting: true } : stream;
+    return this.#trim(name, kept, version === stream.version ? seq : 0, nowMs, world);
   }
 
-  #trim(name: Uint8Array, stream: ModelStream, seq: number, nowMs: number, keys: ModelKeys): number {
-    const first = Math.min(seq, stream.next);
-    if (first <= stream.first) return 0;
-    this.#streams.set(nameOf(name), { ...stream, first, emptySinceMs: nowMs });
-    return stream.chunks.filter(
-      (chunk) => chunk.seq + chunk.count <= first && keys.delete(chunkKey(name, chunk.seq)),
-    ).length;
+  #trim(name: Uint8Array, stream: ModelStream, seq: number, nowMs: number, world: StreamWorld): number {
+    const { chunks, isDeleting } = stream;
+    const first = Math.max(stream.first, Math.min(seq, stream.next));
+    const waiting = chunks.slice(stream.swept).filter((chunk) => chunk.seq + chunk.count <= first);
+    const deleted = waiting.slice(0, world.chunksMax);
+    for (const chunk of deleted) world.keys.delete(chunkKey(name, chunk.seq));
+    const swept = stream.swept + deleted.length;
+    const emptySinceMs = first > stream.first ? nowMs : stream.emptySinceMs;
+    if (isDeleting && swept === chunks.length) this.#streams.delete(nameOf(name));
+    else this.#streams.set(nameOf(name), { ...stream, first, swept, emptySinceMs });
+    return deleted.length;
   }
 
   #create(
@@ -162,18 +185,44 @@ export class ModelStreams {
       first: startSeq,
       next: startSeq,
       chunks: [],
+      swept: 0,
       emptySinceMs: nowMs,
+      isDeleting: false,
     };
   }
 }
 
-function infoOf(name: Uint8Array, { id, settings, fence, first, next, chunks }: ModelStream): StreamInfo {
+export function infoOf(
+  name: Uint8Array,
+  { id, settings, fence, first, next, chunks }: ModelStream,
+): StreamInfo {
   const kept = chunks.filter(({ seq, count }) => seq + count > first);
   const times = {
     firstTimestampMs: kept[0]?.timestampMs ?? 0,
     lastTimestampMs: chunks.at(-1)?.timestampMs ?? 0,
   };
   return { name, fence, ...settings, id, first, next, bytes: bytesOf(kept), ...times };
+}
+
+/** Returns every record that was ever appended to the stream, including the trimmed ones. */
+export function recordsOf({ chunks }: ModelStream): ModelRecord[] {
+  return chunks.flatMap(({ seq, timestampMs, value }) =>
+    decodeChunk(value).records.map(({ body }, at) => ({ seq: seq + at, timestampMs, body })),
+  );
+}
+
+/** Returns the first sequence number that the stream's limits keep at the time `nowMs`. */
+export function trimPointOf({ chunks, first, next, settings }: ModelStream, nowMs: number): number {
+  const { keepBytes, keepMs, keepRecords } = settings;
+  let point = Math.max(first, keepRecords === 0 ? 0 : next - keepRecords);
+  let bytesLeft = bytesOf(chunks);
+  for (const { bytes, count, seq, timestampMs } of chunks) {
+    const isTooOld = keepMs > 0 && timestampMs < nowMs - keepMs;
+    const isTooMuch = keepBytes > 0 && bytesLeft > keepBytes && seq + count < next;
+    if (isTooOld || isTooMuch) point = Math.max(point, seq + count);
+    bytesLeft -= bytes;
+  }
+  return point;
 }
 
 function bytesOf(chunks: readonly ModelChunk[]): number {

@@ -1,7 +1,8 @@
 import { DEFAULT_SETTINGS, FIRST_CATALOG, rangeOfKey } from "@raftkv/fsm";
-import type { Alarm, Catalog, Command, CommandResult, Envelope, Op, Settings, Txn } from "@raftkv/fsm";
+import type { Alarm, Catalog, Command, CommandResult, Envelope, Op, Settings } from "@raftkv/fsm";
+import type { Txn, TxnOutcome } from "@raftkv/fsm";
 import { chunkRange } from "@raftkv/protocol";
-import type { KeyRange, KeyValue } from "@raftkv/store";
+import type { KeyRange, KeyValue } from "@raftkv/protocol";
 import { ModelKeys, intersect, isOne } from "./keys.js";
 import { ModelSession, resultBytes } from "./session.js";
 import { Refusal, refuse } from "./refusal.js";
@@ -18,6 +19,10 @@ export interface ModelEntry {
   readonly command: Command | null;
   readonly envelope: Envelope;
   readonly stampMs: number;
+  /** The result of a command that is denied or that changes the users. The model does not know the users. */
+  readonly given?: CommandResult;
+  /** The most trimmed chunks that the entry deletes. By default, it deletes all. */
+  readonly chunksMax?: number;
 }
 
 interface ModelLease {
@@ -53,10 +58,11 @@ export class Model {
     if (entry.term !== this.term) this.#renew();
     if (entry.term !== this.term) this.calendar.lapse();
     this.term = entry.term;
-    const { command, envelope, stampMs } = entry;
+    const { command, envelope, given, stampMs } = entry;
     if (command === null) return null;
     this.logTimeMs = Math.max(this.logTimeMs, stampMs);
-    if (envelope.session === 0) return this.#outcome(command, 0);
+    if (given?.kind === "refused" && given.code === "UNAUTHENTICATED") return given;
+    if (envelope.session === 0) return given ?? this.#outcome(command, entry);
     const session = this.sessions.get(envelope.session);
     if (session === undefined) {
       return { kind: "refused", code: "SESSION_EXPIRED", facts: { session: envelope.session } };
@@ -66,10 +72,18 @@ export class Model {
     const answer = session.answerTo(envelope, this.settings, others);
     session.forgetBelow(envelope.answeredBelow);
     if (answer !== null) return answer;
-    const result =
-      session.predecessorRefusal(envelope.predecessor) ?? this.#outcome(command, envelope.session);
+    const result = given ?? session.predecessorRefusal(envelope.predecessor) ?? this.#outcome(command, entry);
     if (this.sessions.has(envelope.session)) this.#record(session, envelope.number, result);
     return result;
+  }
+
+  /** Runs a transaction that only reads, on the keys of an earlier moment. */
+  read(txn: Txn, keys: ModelKeys): TxnOutcome {
+    return new ModelTxn({ ...this.#world(keys, this.streams, 0), keys }).run(txn);
+  }
+
+  keysAt(at: number): ModelKeys {
+    return this.#past.findLast(({ revision }) => revision <= at)?.keys ?? new ModelKeys();
   }
 
   /** All that a replica shows of itself, to be compared with one. */
@@ -114,14 +128,14 @@ export class Model {
     session.results.set(number, fits ? result : { kind: "notKept", revision: this.revision });
   }
 
-  #outcome(command: Command, session: number): CommandResult {
+  #outcome(command: Command, { chunksMax = Infinity, envelope }: ModelEntry): CommandResult {
     if (this.settings.logFormat >= 7) this.calendar.carryingOut(command);
     const keys = this.keys;
     const { streams } = this;
     this.keys = keys.copy();
     this.streams = streams.copy();
     try {
-      const result = this.#carryOut(command, session, this.#world(keys, streams));
+      const result = this.#carryOut(command, envelope.session, this.#world(keys, streams, chunksMax));
       this.#checkLeaseKeys(keys);
       if (this.keys.changed) this.#past.push({ revision: ++this.revision, keys: this.keys });
       return result;
@@ -133,7 +147,7 @@ export class Model {
     }
   }
 
-  #world(before: ModelKeys, streamsBefore: ModelStreams): World {
+  #world(before: ModelKeys, streamsBefore: ModelStreams, chunksMax: number): World {
     const { keys, streams, settings, logTimeMs, floor } = this;
     return {
       keys,
@@ -143,10 +157,11 @@ export class Model {
       settings,
       elapsedMs: logTimeMs + this.calendar.skippedMs,
       floor,
+      chunksMax,
       revision: this.revision + 1,
       streamsMax: settings.streamsMax ?? 100_000,
       hasLease: (lease) => this.leases.has(lease),
-      keysAt: (at) => this.#past.findLast(({ revision }) => revision <= at)?.keys ?? new ModelKeys(),
+      keysAt: (at) => this.keysAt(at),
     };
   }
 
@@ -171,7 +186,7 @@ export class Model {
         return { kind: "streamChange", revision: now(), ...changed };
       }
       case "streamUpkeep":
-        return { kind: "upkeep", deleted: this.streams.upkeep(command, keys) };
+        return { kind: "upkeep", deleted: this.streams.upkeep(command, world) };
       case "expire": {
         const isOver = (lease = 0): boolean =>
           isDue(lease) && lease - DUE <= this.logTimeMs + this.calendar.skippedMs;
@@ -317,6 +332,7 @@ export class Model {
   /** No lease has gained keys and has more than it may. */
   #checkLeaseKeys(before: ModelKeys): void {
     const { leaseKeysMax } = this.settings;
+    if (this.keys.all().length <= leaseKeysMax) return;
     for (const lease of this.leases.keys()) {
       const count = this.keys.ofLease(lease).length;
       if (count > leaseKeysMax && count > before.ofLease(lease).length) refuse("TOO_LARGE", { leaseKeysMax });

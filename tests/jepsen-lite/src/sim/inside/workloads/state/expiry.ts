@@ -1,0 +1,104 @@
+// The model knows when a key is due in the cluster's own time. These checks tie that time to the simulator's (F9, F11),
+// and demand that the leader acts on it.
+import { put } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { DUE, isDue } from "@raftkv/kit/model";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { shown } from "../../ledger/agrees.js";
+import type { Step } from "../../ledger/ledger.js";
+import type { History } from "./history.js";
+import { PREFIX } from "./key-requests.js";
+
+/** After the faults, the leader's background work must be done within this time. */
+export const UPKEEP = { limitMs: 15_000, everyMs: 100 };
+/** A calm leader is never later than this with an expiry, or with the next entry that records the time. */
+const LATE_MS_MAX = 600;
+const DRIFT = 0.005;
+const ROUNDING_MS = 2;
+/** A gap in log time is counted less the tolerance between clocks, and the clocks may differ by as much again. */
+const LOST_PER_GAP_MS = 2_000;
+
+/** An answered write, and the time at which it was sent. */
+export interface Timed {
+  readonly step: Step;
+  readonly callMs: number;
+}
+
+/** A disk may go on standing still after the faults have ended. */
+export async function disksMove({ machines, world }: SimulatedCluster): Promise<void> {
+  await until(
+    "the disks move",
+    () => [...machines.values()].every(({ disk }) => disk.stalledUntilMs <= world.nowMs),
+    { everyMs: 100 },
+  );
+}
+
+/** Waits until every key that must end has ended. One further key must then expire on time. */
+export async function checkPromptExpiry(
+  { cluster, examiner, ledger }: History,
+  client: Client,
+): Promise<void> {
+  const range = { start: Buffer.from(PREFIX), end: Buffer.from(`${PREFIX}~`) };
+  const ended = (): boolean => {
+    const left = ledger.last.keys.in(range).filter(({ lease }) => lease !== 0);
+    if (left.length > 0) throw new Error(`at ${ledger.last.elapsedMs} ms, ${shown(left)} are left`);
+    return true;
+  };
+  await disksMove(cluster);
+  await until("the keys with a lease or a time to live end", ended, UPKEEP);
+  const [key, fields] = [`${PREFIX}prompt`, { ttlSeconds: 1 }];
+  const step = await examiner.write(put(key, "", fields).op, () => client.put(key, "", fields));
+  await until("a new key expires", ended, UPKEEP);
+  const mark = step?.changes[0]?.kv?.lease ?? 0;
+  if (step === null || !isDue(mark) || ledger.last.term !== step.term) return;
+  for (let before = step; before.keys.get(Buffer.from(key)) !== null;) {
+    const after = ledger.steps[before.index + 1] as Step;
+    const lateMs = after.elapsedMs - Math.min(before.elapsedMs, mark - DUE);
+    if (lateMs > LATE_MS_MAX)
+      throw new Error(`${key} is due at ${mark - DUE} ms, and entry ${after.index} comes ${lateMs} ms late`);
+    before = after;
+  }
+}
+
+/** From the moment a key gets its time to live, the cluster's time may not run fast, and may lose only a little. */
+export function checkAges({ ledger, timed }: History): void {
+  for (const { callMs, step } of timed) {
+    for (const later of ledger.steps.slice(step.index)) {
+      const [countedMs, passedMs] = [later.elapsedMs - step.elapsedMs, later.atMs - callMs];
+      if (countedMs > passedMs * (1 + DRIFT) + ROUNDING_MS)
+        throw new Error(
+          `the cluster counts ${countedMs} ms from entry ${step.index} to ${later.index}, but ${passedMs} ms have passed`,
+        );
+    }
+  }
+  for (const [at, { callMs, step }] of timed.entries()) {
+    const earlier = timed[at - 1]?.step ?? step;
+    const between = ledger.steps.slice(earlier.index, step.index + 1);
+    // A gap is ignored if a key got its time to live while no majority agreed on the time.
+    if (between.some(({ isGapIgnored }) => isGapIgnored)) continue;
+    const gaps = between.filter(({ command }) => command?.kind === "calendar").length;
+    const [countedMs, passedMs] = [step.elapsedMs - earlier.elapsedMs, callMs - earlier.atMs];
+    if (countedMs < passedMs * (1 - DRIFT) - gaps * LOST_PER_GAP_MS - ROUNDING_MS)
+      throw new Error(
+        `the cluster counts ${countedMs} ms from entry ${earlier.index} to ${step.index}, but ${passedMs} ms have passed`,
+      );
+  }
+}
+
+/** The leader must compact the history that is older than `keepMs`, and no other. */
+export async function checkCompactions({ compactions, keepMs, ledger }: History): Promise<void> {
+  if (keepMs === 0) return;
+  const { revision } = ledger.last;
+  if (keepMs <= 1_000)
+    await until("the leader compacts the history", () => ledger.last.floor >= revision, UPKEEP);
+  for (const { command, elapsedMs, index } of ledger.steps) {
+    if (command?.kind !== "compact" || compactions.has(command.revision)) continue;
+    const ageMs =
+      elapsedMs - (ledger.steps.find((step) => step.revision >= command.revision)?.elapsedMs ?? Infinity);
+    if (ageMs < keepMs && command.revision > 1)
+      throw new Error(
+        `entry ${index} compacts up to revision ${command.revision}, which is only ${ageMs} ms old`,
+      );
+  }
+}

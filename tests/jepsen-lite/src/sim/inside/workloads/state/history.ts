@@ -1,0 +1,143 @@
+import { del, increment, put } from "@raftkv/client";
+import type { Client, Lease, Txn } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
+import { isDue } from "@raftkv/kit/model";
+import { isReadOnly } from "@raftkv/protocol";
+import { NothingDone } from "../../../../run/load.js";
+import { ofOneNode } from "../../../../run/workloads/workload.js";
+import { Examiner, isRefusal, judgedAtOnce } from "../../ledger/examiner.js";
+import type { Ledger, Step } from "../../ledger/ledger.js";
+import type { Stage, Workload } from "../workload.js";
+import { checkAges, checkCompactions, checkPromptExpiry } from "./expiry.js";
+import type { Timed } from "./expiry.js";
+import { KeyRequests } from "./key-requests.js";
+import { readKeys, watchKeys } from "./key-reads.js";
+
+const NAME = "history";
+const LEASES_KEPT = 4;
+
+export interface History extends Stage {
+  readonly examiner: Examiner;
+  readonly requests: KeyRequests;
+  /** The age at which the leader compacts the history, or 0 if it never does. */
+  readonly keepMs: number;
+  /** The revisions up to which a client has asked to compact. */
+  readonly compactions: Set<number>;
+  readonly leases: Lease[];
+  /** The writes that gave a key a time to live. */
+  readonly timed: Timed[];
+}
+
+const RUNS = new WeakMap<Ledger, History>();
+
+/** Sends every kind of request on keys, leases and the history, and compares every answer with the model. */
+export const history: Workload = {
+  name: NAME,
+  async start(stage) {
+    const { cluster, ledger, load, pauseMs, random } = stage;
+    const run: History = {
+      ...stage,
+      examiner: new Examiner(NAME, stage),
+      requests: new KeyRequests(random.fork(), () => ledger.last.revision),
+      keepMs: Number(cluster.settings.get("n1")?.historyKeepMs ?? 0),
+      compactions: new Set(),
+      leases: [],
+      timed: [],
+    };
+    RUNS.set(ledger, run);
+    const client = await load.client();
+    const nodes = load.endpoints.map((_, at) => ofOneNode(load, at));
+    // Writes come in bursts, so that entries are applied while the entry before them is still being checkpointed.
+    load.loop(random.fork(), pauseMs / 2, async () => {
+      await Promise.all(Array.from({ length: random.between(1, 4) }, () => write(run, client, random)));
+    });
+    for (const clientOf of nodes)
+      load.loop(random.fork(), pauseMs, async () => readKeys(run, await clientOf()));
+    load.loop(random.fork(), pauseMs, () => watchKeys(run, client, random.magnitude(50, 3_000)));
+  },
+  async finish({ ledger }, client) {
+    const run = RUNS.get(ledger) as History;
+    for (const lease of run.leases) lease.stop();
+    await checkPromptExpiry(run, client);
+    await watchKeys(run, client, null);
+    await checkCompactions(run);
+    checkAges(run);
+  },
+  judge: judgedAtOnce,
+};
+
+async function write(run: History, client: Client, random: Random): Promise<unknown> {
+  const { cluster, examiner, keepMs, requests, timed } = run;
+  const callMs = cluster.world.nowMs;
+  const kind = random.pick([
+    "put",
+    "put",
+    "increment",
+    "delete",
+    "txn",
+    "txn",
+    "txn",
+    "fill",
+    "lease",
+    "compact",
+  ]);
+  const commit = (txn: Txn<string>): Promise<Step | null> =>
+    examiner.write(txn.build().txn, () => txn.commit());
+  const key = requests.key();
+  let step: Step | null = null;
+  if (kind === "lease") return changeLease(run, client, random);
+  if (kind === "compact" && (keepMs > 0 || run.isAlone) && random.chance(0.3)) {
+    const revision = requests.revision();
+    run.compactions.add(revision);
+    return examiner.write({ kind, revision }, () => client.compact(revision));
+  }
+  if (kind === "delete") {
+    const [keys, fields] = [random.chance(0.5) ? key : requests.range(), { previous: random.chance(0.5) }];
+    return examiner.write(del(keys, fields).op, () => client.delete(keys, fields));
+  }
+  if (kind === "put") {
+    const [value, fields] = [requests.value(), requests.putFields()];
+    step = await examiner.write(put(key, value, fields).op, () => client.put(key, value, fields));
+  } else if (kind === "increment") {
+    const fields = requests.incrementFields();
+    step = await examiner.write(increment(key, fields).op, () => client.increment(key, fields));
+  } else if (kind === "fill") {
+    // The keys share their time to live or their lease, so they end together.
+    const fields = requests.putFields();
+    step = await commit(
+      client.txn<string>().then(...requests.keys().map((one) => put(one, requests.value(), fields))),
+    );
+  } else {
+    const txn = requests.txn(client.txn<string>(), true);
+    if (!isReadOnly(txn.build().txn)) step = await commit(txn);
+  }
+  if (step?.changes.some(({ kv, previous }) => isDue(kv?.lease ?? 0) && kv?.lease !== previous?.lease))
+    timed.push({ step, callMs });
+  return step;
+}
+
+/** Grants a lease, stops renewing one, or revokes one. */
+async function changeLease(
+  { examiner, leases, requests }: History,
+  client: Client,
+  random: Random,
+): Promise<void> {
+  if (leases.length > 0 && random.chance(0.4)) {
+    const lease = random.pick(leases);
+    if (random.chance(0.5)) lease.stop();
+    else await examiner.write({ kind: "leaseRevoke", lease: lease.id }, () => client.revokeLease(lease.id));
+    return;
+  }
+  const ttlMs = random.pick([300, 1_000, 2_000]);
+  const grant = async (): Promise<object> => {
+    const lease = await client.lease({ ttlSeconds: ttlMs / 1000 }).catch((error: unknown) => {
+      // The client renews a lease whose grant was slow, and the lease may have expired by then.
+      throw isRefusal(error) ? new NothingDone() : error;
+    });
+    if (random.chance(0.5)) lease.stop();
+    if (leases.push(lease) > LEASES_KEPT) leases.shift()?.stop();
+    requests.leases.splice(0, LEASES_KEPT, ...leases.map(({ id }) => id));
+    return { kind: "leaseGrant", lease: lease.id, ttlMs: lease.ttlMs };
+  };
+  await examiner.write({ kind: "leaseGrant", ttlMs }, grant, (result) => result);
+}

@@ -1,0 +1,136 @@
+import { compare, del, get, increment, put, txn } from "@raftkv/client";
+import type { Operation, PutFields, Range, Selection, Txn } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
+import type { Compare } from "@raftkv/protocol";
+
+export const PREFIX = "history/";
+export const TTL_SECONDS_MAX = 2;
+const GROUPS = ["a", "b", "c"];
+const KEYS_OF_GROUP = 12;
+
+/** Draws random requests on a few keys. */
+export class KeyRequests {
+  /** The leases that were granted lately. Some of them have ended. */
+  readonly leases: number[] = [];
+  readonly #random: Random;
+  readonly #revision: () => number;
+  #values = 0;
+
+  constructor(random: Random, revision: () => number) {
+    this.#random = random;
+    this.#revision = revision;
+  }
+
+  key(group = this.#random.pick(GROUPS)): string {
+    return keyOf(group, this.#random.below(KEYS_OF_GROUP));
+  }
+
+  /** Returns all keys of one group. */
+  keys(): string[] {
+    return keysOf(this.#random.pick(GROUPS));
+  }
+
+  range(group?: string): Range<string> {
+    const random = this.#random;
+    if (random.chance(0.5))
+      return {
+        prefix:
+          group === undefined && random.chance(0.5) ? PREFIX : keyOf(group ?? random.pick(GROUPS), null),
+      };
+    const [start, end] = [this.key(group), this.key(group)].sort() as [string, string];
+    return { start, end: `${end}~` };
+  }
+
+  /** Most values are numbers, so that most increments succeed. */
+  value(): string {
+    this.#values += 1;
+    return this.#random.chance(0.9)
+      ? String(this.#values)
+      : `${this.#values}.`.repeat(this.#random.below(40));
+  }
+
+  ttlSeconds(): number {
+    return this.#random.pick([0.001, 0.05, 0.3, 0.3, 1, TTL_SECONDS_MAX]);
+  }
+
+  /** Returns a revision that is usually recent, and sometimes very old or in the future. */
+  revision(): number {
+    return Math.max(1, this.#revision() + 2 - Math.floor(this.#random.magnitude(1, 128)));
+  }
+
+  putFields(): PutFields {
+    const random = this.#random;
+    const previous = random.chance(0.5);
+    if (random.chance(0.3)) return { previous, ttlSeconds: this.ttlSeconds() };
+    return this.leases.length > 0 && random.chance(0.3)
+      ? { previous, lease: random.pick(this.leases) }
+      : { previous };
+  }
+
+  incrementFields(): { by: number; ttlSeconds?: number } {
+    return {
+      by: this.#random.between(-3, 3),
+      ...(this.#random.chance(0.5) ? { ttlSeconds: this.ttlSeconds() } : {}),
+    };
+  }
+
+  selection(): Selection {
+    const random = this.#random;
+    const bound = random.pick(["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"]);
+    return {
+      limit: random.pick([0, 0, 1, 3]),
+      order: random.pick(["ascending", "descending"] as const),
+      keysOnly: random.chance(0.2),
+      ...(random.chance(0.3) ? { [bound]: this.revision() } : {}),
+    };
+  }
+
+  /** A transaction may not write a key twice, so it deletes only in one group and puts each other key at most once. */
+  txn(begun: Txn<string>, mayWrite: boolean): Txn<string> {
+    const random = this.#random;
+    const [deleted, ...others] = random.shuffled(GROUPS) as [string, ...string[]];
+    const free = random.shuffled(others.flatMap(keysOf));
+    const hasRanges = random.chance(0.7);
+    const keys = (group?: string): string | Range<string> =>
+      hasRanges && random.chance(0.6) ? this.range(group) : this.key(group);
+    const operation = (depth: number): Operation<string> | Txn<string> => {
+      const kind = random.pick(
+        mayWrite ? ["get", "put", "put", "increment", "delete", "txn"] : ["get", "get", "txn"],
+      );
+      if (kind === "txn" && depth < 2) return build(txn<string>(), depth + 1);
+      if (kind === "delete") return del(keys(deleted), { previous: random.chance(0.4) });
+      const key = kind === "put" || kind === "increment" ? free.pop() : undefined;
+      if (key === undefined) return get(keys(), { ...this.selection(), countOnly: random.chance(0.15) });
+      return kind === "put"
+        ? put(key, this.value(), this.putFields())
+        : increment(key, this.incrementFields());
+    };
+    const some = <T>(min: number, max: number, draw: () => T): T[] =>
+      Array.from({ length: random.between(min, max) }, draw);
+    const build = (empty: Txn<string>, depth: number): Txn<string> =>
+      empty
+        .if(...some(0, 2, () => this.#compare(keys())))
+        .then(...some(1, 4, () => operation(depth)))
+        .else(...some(0, 3, () => operation(depth)));
+    return build(begun, 1);
+  }
+
+  #compare(keys: string | Range<string>): Compare {
+    const random = this.#random;
+    const relation = random.pick(["equals", "notEquals", "lessThan", "greaterThan"] as const);
+    const target = random.pick(["value", "version", "createRevision", "modRevision", "lease"] as const);
+    if (target === "value") return compare(keys).value[relation](String(random.below(this.#values + 1)));
+    const operands = { version: random.below(4), lease: random.pick([0, ...this.leases]) };
+    return compare(keys)[target][relation](
+      target === "version" || target === "lease" ? operands[target] : this.revision(),
+    );
+  }
+}
+
+function keyOf(group: string, at: number | null): string {
+  return `${PREFIX}${group}/${at ?? ""}`;
+}
+
+function keysOf(group: string): string[] {
+  return Array.from({ length: KEYS_OF_GROUP }, (_, at) => keyOf(group, at));
+}

@@ -1,0 +1,7 @@
+export { contains } from "./keys.js";
+export type { ModelChange, ModelKeys } from "./keys.js";
+export { Model, plain } from "./model.js";
+export type { ModelEntry, Summary } from "./model.js";
+export { infoOf, plainStream, recordsOf, trimPointOf } from "./streams.js";
+export type { ModelRecord, ModelStream, ModelStreams } from "./streams.js";
+export { DUE, isDue } from "./writes.js";
