@@ -73,11 +73,10 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
 
 function drawFaults(random: Random, workloads: readonly Workload[]): Fault[] {
   const drawn = random.shuffled(FAULTS).slice(0, random.pick([1, 2, 3, 5, FAULTS.length]));
-  const wanted = named(
-    FAULTS,
-    workloads.flatMap(({ faults = [] }) => faults),
-  );
-  return wanted === null || random.chance(0.25) ? drawn : [...new Set([...wanted, ...drawn.slice(0, 2)])];
+  const wanted = workloads
+    .flatMap(({ faults = [] }) => faults)
+    .flatMap((name) => named(FAULTS, [name]) ?? []);
+  return wanted.length === 0 || random.chance(0.25) ? drawn : [...wanted, ...drawn.slice(0, 2)];
 }
 
 function named<T extends { readonly name: string }>(all: readonly T[], names: readonly string[]): T[] | null {

@@ -1,5 +1,5 @@
 import { ambush } from "./ambush.js";
-import { comeback, election, pileUp } from "./combined.js";
+import { comeback, crashLoop, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip } from "./disks.js";
 import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset, starve } from "./links.js";
@@ -23,6 +23,7 @@ export const FAULTS: readonly Fault[] = [
   clientLink,
   reset,
   comeback,
+  crashLoop,
   election,
   pileUp,
   diskStall,

@@ -4,7 +4,7 @@ import { drawMs, last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 import { LANES, delay, lane, oneWay, partition, reset } from "./links.js";
 import { transfer } from "./members.js";
-import { crowd, crowded, kill, lag, powerLoss, stall } from "./processes.js";
+import { crowd, crowded, kill, lag, powerLoss, slowDown, stall } from "./processes.js";
 
 const BLOWS = [kill, powerLoss, stall, crowded, lag, diskStall, partition, oneWay, lane, delay, reset];
 /** A fault waits this many election timeouts for an election. */
@@ -30,6 +30,25 @@ export const pileUp: Fault = {
       if (!scene.over.aborted) await strikeAt(scene, name, fault);
     };
     await Promise.all(random.shuffled(BLOWS).slice(0, random.between(2, 4)).map(strikeSoon));
+  },
+};
+
+/** Restarts a follower again and again while entries are slow to apply. Each restart forgets applied entries (S3). */
+export const crashLoop: Fault = {
+  name: "crash-loop",
+  async strike(scene) {
+    const { cluster, operator, random } = scene;
+    const name = random.pick(cluster.names.filter((other) => other !== operator.leader));
+    const endLag = slowDown(scene, cluster.names);
+    for (let left = random.between(2, 6); left > 0; left -= 1) {
+      await last(scene, random.magnitude(100, 800));
+      if (scene.over.aborted || !cluster.machines.has(name)) break;
+      tell(scene, `${name} is killed and starts at once`);
+      cluster.kill(name);
+      operator.revive(name);
+    }
+    await last(scene, 500);
+    endLag();
   },
 };
 
@@ -78,14 +97,17 @@ export const comeback: Fault = {
           socket.reset();
     };
     // The followers campaign at once when they lose this connection, while the old leader still believes that it leads.
-    if (!handsOver && random.chance(0.2)) resetLane("control");
+    const isReset = !handsOver && random.chance(0.15);
+    if (isReset) resetLane("control");
     const besides = handsOver ? transfer.strike(scene) : undefined;
-    if (random.chance(0.2)) machine.process?.stall(plan.electionTimeoutMs * random.magnitude(1, 2));
+    const isStalled = random.chance(0.15);
+    if (isStalled) machine.process?.stall(plan.electionTimeoutMs * random.magnitude(1, 2));
     const endCrowding = random.chance(0.8) ? crowd(scene, machine) : null;
 
     await nextLeader(scene);
     const losesPackets = random.chance(0.8);
-    if (handsOver || random.chance(0.3)) await last(scene, random.magnitude(10, plan.electionTimeoutMs));
+    // In these cases two members believe that they lead, and their clients get time to notice it.
+    if (handsOver || isReset || isStalled) await last(scene, random.magnitude(100, 500));
     for (const { kind, mends } of cuts) {
       tell(scene, `the ${kind} lane of ${name} is back${losesPackets ? ", with new connections" : ""}`);
       if (losesPackets) resetLane(kind);

@@ -62,16 +62,23 @@ export const crowded: Fault = {
   },
 };
 
-/** Makes entries slow to apply while the log keeps its speed, as a large deletion does. See patches/lags.ts. */
+/**
+ * Makes entries slow to apply while the log keeps its speed, as a large deletion does (see patches/lags.ts). Returns the
+ * function that ends the fault.
+ */
+export function slowDown(scene: Scene, names: readonly string[]): () => void {
+  const machines = names.map((name) => scene.cluster.machine(name));
+  for (const machine of machines) machine.applyLagMs = scene.random.magnitude(50, 1_600);
+  tell(scene, `${names.join(" ")} are slow to apply entries`);
+  return () => machines.forEach((machine) => (machine.applyLagMs = 0));
+}
+
 export const lag: Fault = {
   name: "lag",
   async strike(scene) {
     const { cluster, random } = scene;
-    const names = random.chance(0.6) ? cluster.names : victims(scene);
-    const machines = names.map((name) => cluster.machine(name));
-    for (const machine of machines) machine.applyLagMs = random.magnitude(50, 800);
-    tell(scene, `${names.join(" ")} are slow to apply entries`);
+    const end = slowDown(scene, random.chance(0.5) ? cluster.names : victims(scene));
     await last(scene, random.magnitude(500, 4_000));
-    for (const machine of machines) machine.applyLagMs = 0;
+    end();
   },
 };

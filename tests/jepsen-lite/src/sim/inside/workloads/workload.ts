@@ -15,7 +15,10 @@ export interface Stage extends RealStage {
 /** A workload of jepsen-lite, or one that needs the simulated cluster. */
 export interface Workload {
   readonly name: string;
-  /** The faults that most runs with this workload have, because they lead to the branches that it tests. */
+  /**
+   * The faults that most runs with this workload have, because they lead to the branches that it tests. A fault that is
+   * named twice strikes twice as often.
+   */
   readonly faults?: readonly string[];
   /** A workload that turns authentication on names the login that all other clients of the run then use. */
   readonly login?: SimulatedCluster["login"];

@@ -64,6 +64,10 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "if (confirmed < round.number) return;",
     "if (confirmed < round.number - 1) return;",
   ]),
+  mutant("R18", "a leader confirms a read without hearing from a majority", READ_INDEX, [
+    "progress.get(voter)?.readRoundAcked ?? 0",
+    "leaderReads.lastRound",
+  ]),
   mutant("R18", "a follower takes a read index for the reads that it asked for later", READ_INDEX, [
     "read.round > message.readRound",
     "read.round > message.readRound + 1",

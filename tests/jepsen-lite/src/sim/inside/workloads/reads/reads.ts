@@ -21,13 +21,13 @@ const TIMELINES = new WeakMap<Load, Timeline>();
 
 export const reads: Workload = {
   name: NAME,
-  faults: ["lag", "comeback"],
+  faults: ["comeback", "comeback", "lag", "crash-loop"],
   async start(stage) {
     const { isAlone, load, pauseMs, random } = stage;
     const timeline = new Timeline();
     TIMELINES.set(load, timeline);
     const client = await load.client();
-    if (random.chance(0.3))
+    if (random.chance(0.4))
       await client.leaderLeases.on({ marginPercent: random.pick([5, 50]) }).catch(excuse);
 
     const links = load.endpoints.map((_, at) => new NodeLink(load, at));

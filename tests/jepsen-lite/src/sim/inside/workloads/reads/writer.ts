@@ -23,7 +23,7 @@ import { textOf } from "./timeline.js";
 import type { Timeline } from "./timeline.js";
 
 /** Leases and keys with this time to live expire many times in a run. */
-const TTL_MS = 1_000;
+const TTL_MS = 300;
 const NO_COMPARES: Txn = { compares: [], then: [], else: [] };
 
 /** Changes keys in each of the ways that R28 has to foresee. */
