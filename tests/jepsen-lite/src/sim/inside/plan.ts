@@ -53,7 +53,8 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const heartbeatMs = Math.max(tickMs, random.pick([50, 100, 150]));
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
-  const drawn = random.shuffled(WORKLOADS).slice(0, random.between(1, 3));
+  const alone = WORKLOADS.find(({ ownShare }) => ownShare !== undefined && random.chance(ownShare));
+  const drawn = alone === undefined ? random.shuffled(WORKLOADS).slice(0, random.between(1, 3)) : [alone];
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
   const historyKeepMs = random.pick([100, 1_000, 10_000]);
   if (workloads.every(({ name }) => WITHOUT_HISTORY.includes(name)))

@@ -20,6 +20,8 @@ export interface Workload {
    * named twice strikes twice as often.
    */
   readonly faults?: readonly string[];
+  /** The share of all runs that have only this workload, besides the runs that draw it like any other. */
+  readonly ownShare?: number;
   /** A workload that turns authentication on names the login that all other clients of the run then use. */
   readonly login?: SimulatedCluster["login"];
   start(stage: Stage): Promise<void>;

@@ -22,6 +22,8 @@ const TIMELINES = new WeakMap<Load, Timeline>();
 export const reads: Workload = {
   name: NAME,
   faults: ["comeback", "comeback", "lag", "crash-loop"],
+  // The rarest schedules of R28 and R29 occur in about one of forty runs of this workload.
+  ownShare: 0.15,
   async start(stage) {
     const { isAlone, load, pauseMs, random } = stage;
     const timeline = new Timeline();
