@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { expect } from "chai";
-import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, Watch, etcdApi } from "@raftkv/etcd";
+import { Auth, Cluster, GrpcClient, Health, KV, Lease, Maintenance, etcdApi } from "@raftkv/etcd";
 import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { freePorts } from "../../dist/testing.js";
@@ -99,28 +99,6 @@ describe("etcd's API on a cluster", () => {
     expect((await client.call(Auth.AuthStatus, {})).enabled).to.equal(false);
     const login = client.call(Auth.Authenticate, { name: "root", password: "secret" });
     expect(await failureOf(login)).to.equal("9: etcdserver: authentication is not enabled");
-  });
-
-  it("ends a stream that wants a leader once there is none, and leaves the others (E4)", async () => {
-    const { client, cluster } = served;
-    const hasleader = { metadata: { hasleader: "true" } };
-    const create = { create_request: { key: bytes("w") } };
-    const wanting = client.open(Watch.Watch, hasleader);
-    wanting.send(create);
-    await wanting.next();
-    const other = client.open(Watch.Watch);
-    other.send(create);
-    await other.next();
-    await Promise.all([cluster.kill("n2"), cluster.kill("n3")]);
-    const noLeader = "14: etcdserver: no leader";
-    expect(await failureOf(wanting.next())).to.equal(noLeader);
-    await until("n1 knows no leader", async () => (await client.call(Maintenance.Status, {})).leader === 0);
-    expect(await failureOf(client.call(KV.Put, { key: bytes("w") }, hasleader))).to.equal(noLeader);
-    expect(await failureOf(client.call(Maintenance.MoveLeader, { targetID: 1 }))).to.equal(
-      "9: etcdserver: not leader",
-    );
-    other.send(create);
-    expect(await other.next()).to.include({ created: true, watch_id: 1 });
   });
 });
 

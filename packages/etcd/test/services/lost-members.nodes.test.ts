@@ -1,27 +1,15 @@
 import { once } from "node:events";
 import { connect, constants } from "node:http2";
-import {
-  Election,
-  GrpcClient,
-  KV,
-  Maintenance,
-  Watch,
-  duplexRoute,
-  encode,
-  etcdApi,
-  route,
-} from "@raftkv/etcd";
+import { Election, KV, Watch, duplexRoute, encode, etcdApi, route } from "@raftkv/etcd";
 import type { Call, Status } from "@raftkv/etcd";
-import { closeWithTest, httpGet, until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Gate } from "../../dist/api/gate.js";
 import type { LocalMember } from "../../dist/api/local-member.js";
-import { bytes, failureOf } from "../support/served.js";
+import { bytes } from "../support/served.js";
 import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";
-
-const HASLEADER = { metadata: { hasleader: "true" } };
 
 describe("a new stream that wants a leader while there is none (E4)", () => {
   const node = { leader: null as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
@@ -113,27 +101,4 @@ describe("a planned stop (E4)", () => {
       await cluster.start(name);
     });
   }
-
-  it("of two members leaves the third alive and not ready", async () => {
-    const leader = (await cluster.settled()).name;
-    const [last = "", other = ""] = cluster.names.filter((one) => one !== leader);
-    const client = closeWithTest(new GrpcClient(`http://${cluster.endpoint(last)}`));
-    await cluster.stop(other);
-    await cluster.stop(leader);
-    await until("no leader is known", async () => (await client.call(Maintenance.Status, {})).leader === 0);
-    expect(await failureOf(client.call(KV.Put, { key: bytes("k") }, HASLEADER))).to.equal(
-      "14: etcdserver: no leader",
-    );
-    const probe = (path: string) => httpGet(cluster.endpoint(last), path);
-    expect((await probe("/readyz")).body).to.include("[-]linearizable_read failed: RAFT NO LEADER\n");
-    const paths = [
-      "/readyz",
-      "/livez",
-      "/readyz/serializable_read",
-      "/readyz?exclude=linearizable_read",
-      "/readyz?serializable=true",
-    ];
-    const answers = await Promise.all(paths.map(probe));
-    expect(answers.map(({ ok }) => ok)).to.deep.equal([false, true, true, true, true]);
-  });
 });

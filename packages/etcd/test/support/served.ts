@@ -1,7 +1,9 @@
-import { GrpcClient, KV, StatusError, etcdApi } from "@raftkv/etcd";
+import { GrpcClient, KV, etcdApi } from "@raftkv/etcd";
+import type * as Etcd from "@raftkv/etcd";
 import type { Init, KeyValue, PutRequest, Status } from "@raftkv/etcd";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { ClusterOptions, LocalNodes } from "@raftkv/kit/cluster";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
 
 export const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -60,12 +62,20 @@ export class Served {
   }
 }
 
+/** Returns the simulation's copy of this package. A simulated client needs that copy's methods, such as `KV.Put`. */
+export const etcdOf = (cluster: SimulatedCluster) => cluster.product.etcd as typeof Etcd;
+
+export function simulatedClient(cluster: SimulatedCluster, name: string): GrpcClient {
+  return new (etcdOf(cluster).GrpcClient)(`http://${cluster.endpoint(name)}`);
+}
+
 /** As `CODE: TEXT`. */
 export async function failureOf(call: Promise<unknown>): Promise<string> {
   const status: Status = await call.then(
     () => ({ code: 0, message: "it succeeded" }),
     (error: unknown) => {
-      if (error instanceof StatusError) return error;
+      // A simulated client has error classes of its own.
+      if (error instanceof Error && error.name === "StatusError") return error as Error & Status;
       throw error;
     },
   );
