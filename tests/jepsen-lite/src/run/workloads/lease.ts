@@ -24,7 +24,8 @@ export const lease: Workload = {
   },
   async finish({ load }, client) {
     const deadline = load.nowMs() + HEALED_MS_MAX;
-    while ((await client.leases()).length > 0) {
+    // Another workload may hold leases that outlive the run.
+    while ((await client.leases()).some(({ ttlMs }) => ttlMs < HEALED_MS_MAX)) {
       if (load.nowMs() > deadline)
         throw new Error(`leases are still there ${HEALED_MS_MAX} ms after the last fault`);
       await pause(200);

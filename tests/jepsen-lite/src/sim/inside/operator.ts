@@ -134,6 +134,8 @@ export class Operator {
   }
 
   #isExcused(name: string, text: string): boolean {
+    // A node exits if a received store is damaged before it is installed. The next start heals that store.
+    if (name === this.damaged && /StoreCorruptError[^]*exchange/.test(text)) return true;
     return this.mayRunOutOfSpace.has(name) && /ENOSPC|No space left/i.test(text);
   }
 
@@ -143,7 +145,7 @@ export class Operator {
     world.tell(name, `the process ends with ${code}: ${message}`);
     if (code === "REMOVED" && this.#leaving.has(name)) return;
     if ((code === "WAL_CORRUPT" || code === "LOG_CORRUPT") && name === this.lost) return;
-    if (!this.#isExcused(name, `${code} ${message}`))
+    if (!this.#isExcused(name, `${code} ${stack}`))
       return world.fail(new Error(`${name} has failed: ${stack}`));
     driver.post(() => void pause(RESTART_MS).then(() => this.revive(name)));
   }
