@@ -16,6 +16,8 @@ const HELD_MS_MAX = 300;
 const ATTEMPTS_MAX = 4;
 /** The probability that a client uses its token again after releasing the lock. */
 const LATE = 0.4;
+/** The probability that a client waits so briefly that it may leave from the middle of the queue. */
+const IMPATIENT = 0.3;
 
 /** Uses locks to protect a key that stores the largest fencing token seen and rejects smaller ones. */
 export const lock: Workload = {
@@ -55,8 +57,9 @@ function process({ load, random: all }: Stage, client: Client, holders: Map<stri
   load.loop(random, 100, async () => {
     const key = `lock/${random.below(LOCKS)}`;
     const held: { lock: Lock | null } = { lock: null };
+    const timeoutMs = random.chance(IMPATIENT) ? random.between(1, HELD_MS_MAX) : TIMEOUT_MS;
     await load.ask("lock", own, { op: "acquire", key }, async () => {
-      held.lock = await client.lock(key, { ttlSeconds: TTL_SECONDS, timeoutMs: TIMEOUT_MS });
+      held.lock = await client.lock(key, { ttlSeconds: TTL_SECONDS, timeoutMs });
       return { token: held.lock.token };
     });
     if (held.lock === null) return;

@@ -39,7 +39,7 @@ export class SimulatedLoad extends Load {
 /** Some clients have no session, or one so short that a fault can end it. */
 function drawSettings(random: Random): Partial<ConnectOptions> {
   return {
-    sessions: random.chance(0.9),
+    sessions: random.chance(0.75),
     sessionTtlMs: random.pick([500, 2_000, 60_000, 60_000]),
     silenceTimeoutMs: random.pick([500, 2_500]),
   };

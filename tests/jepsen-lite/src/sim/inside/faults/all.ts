@@ -1,4 +1,5 @@
 import { ambush } from "./ambush.js";
+import { lostReplies } from "./clients.js";
 import { comeback, crashLoop, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip } from "./disks.js";
 import type { Fault } from "./fault.js";
@@ -21,6 +22,7 @@ export const FAULTS: readonly Fault[] = [
   starve,
   delay,
   clientLink,
+  lostReplies,
   reset,
   comeback,
   crashLoop,

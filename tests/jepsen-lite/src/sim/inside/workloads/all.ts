@@ -1,4 +1,5 @@
 import { WORKLOADS as REAL } from "../../../run/workloads/all.js";
+import { appender } from "../../../run/workloads/appender.js";
 import { etcdModel } from "./etcd/etcd-model.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
@@ -8,9 +9,19 @@ import { history } from "./state/history.js";
 import { retention } from "./state/retention.js";
 import type { Workload } from "./workload.js";
 
+/** These workloads of jepsen-lite test retries, so they are given faults that cause retries. */
+const TUNING: Readonly<Record<string, Partial<Workload>>> = {
+  counter: { faults: ["lost-replies"] },
+  // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.
+  appender: {
+    faults: ["disk-full", "partition", "lost-replies"],
+    start: (stage) => appender.start({ ...stage, pauseMs: stage.pauseMs / 4 }),
+  },
+};
+
 /** A heavy workload needs more data than a short run has. */
 export const WORKLOADS: readonly Workload[] = [
-  ...REAL.filter(({ isHeavy }) => isHeavy !== true),
+  ...REAL.filter(({ isHeavy }) => isHeavy !== true).map((real) => ({ ...real, ...TUNING[real.name] })),
   etcdModel,
   reads,
   users,
@@ -23,6 +34,6 @@ export const WORKLOADS: readonly Workload[] = [
 /** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
   if (!drawn.includes(users)) return drawn;
-  const withLogin: readonly Workload[] = [keeper, ...REAL.filter(({ name }) => name !== "etcd")];
-  return [users, ...drawn.filter((other) => withLogin.includes(other))];
+  const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");
+  return [users, ...drawn.filter(({ name }) => withLogin.includes(name))];
 }

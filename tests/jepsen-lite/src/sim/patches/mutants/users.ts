@@ -38,6 +38,21 @@ export const USER_MUTANTS: readonly Mutant[] = [
     "refused: (isLate) => over(false, isLate),",
     "refused: (isLate) => over(isLate),",
   ]),
+  mutant(
+    "A2",
+    "a member denies a watch for good although it has not caught up",
+    "node/src/native/watches.ts",
+    ["return authority.isConfirmed ? null : BEHIND;", "return null;"],
+  ),
+  mutant(
+    "A2",
+    "a watch ends at a revocation that was undone before it began",
+    "client/src/watch/watch-set.ts",
+    [
+      'if (refusal.code === "UNAUTHENTICATED" || refusal.code === "PERMISSION_DENIED")',
+      'if (refusal.code === "UNAUTHENTICATED")',
+    ],
+  ),
   mutant("A2", "a watch gets the batch that revokes its permission", "node/src/service/watch/watches.ts", [
     "      this.#endDenied();\n      if (first",
     "      if (first",

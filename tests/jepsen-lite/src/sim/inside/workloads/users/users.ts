@@ -39,7 +39,7 @@ interface Scene extends Stage {
 export const users: Workload = {
   name: NAME,
   login: ROOT,
-  faults: ["lag", "kill", "client-link"],
+  faults: ["lag", "lane", "kill", "lost-replies"],
   async start(stage) {
     const { cluster, load, pauseMs, random } = stage;
     const oracle = new Oracle((text) => cluster.world.tell(NAME, text));
