@@ -40,7 +40,7 @@ export class SimulatedLoad extends Load {
 function drawSettings(random: Random): Partial<ConnectOptions> {
   return {
     sessions: random.chance(0.75),
-    sessionTtlMs: random.pick([500, 2_000, 60_000, 60_000]),
+    sessionTtlMs: random.pick([500, 1_000, 60_000]),
     silenceTimeoutMs: random.pick([500, 2_500]),
   };
 }

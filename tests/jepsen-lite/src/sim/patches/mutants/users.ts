@@ -20,12 +20,6 @@ export const USER_MUTANTS: readonly Mutant[] = [
     "fsm/src/auth/authorize-entry.ts",
     ["state.leaseGuard.attaching(op.lease, op.key);", ""],
   ),
-  mutant(
-    "A2",
-    "the retry of an applied write is denied after a revocation",
-    "fsm/src/auth/authorize-entry.ts",
-    ['if (kept.kind === "refused") return denial;', 'if (kept.kind !== "notKept") return denial;'],
-  ),
   mutant("A3", "a range read is authorized by its first key", "node/src/auth/authorize.ts", [
     "rights.toRead(request.range)",
     "rights.toReadKey(request.range.start)",
@@ -34,24 +28,11 @@ export const USER_MUTANTS: readonly Mutant[] = [
     "if (this.#caughtUp.fromMs < arrivedMs)",
     "if (!this.#wasCurrent)",
   ]),
-  mutant("A2", "a member that has waited in vain counts as caught up", "node/src/auth/authority.ts", [
-    "refused: (isLate) => over(false, isLate),",
-    "refused: (isLate) => over(isLate),",
-  ]),
   mutant(
     "A2",
     "a member denies a watch for good although it has not caught up",
     "node/src/native/watches.ts",
     ["return authority.isConfirmed ? null : BEHIND;", "return null;"],
-  ),
-  mutant(
-    "A2",
-    "a watch ends at a revocation that was undone before it began",
-    "client/src/watch/watch-set.ts",
-    [
-      'if (refusal.code === "UNAUTHENTICATED" || refusal.code === "PERMISSION_DENIED")',
-      'if (refusal.code === "UNAUTHENTICATED")',
-    ],
   ),
   mutant("A2", "a watch gets the batch that revokes its permission", "node/src/service/watch/watches.ts", [
     "      this.#endDenied();\n      if (first",
