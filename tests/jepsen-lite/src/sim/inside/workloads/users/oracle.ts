@@ -8,9 +8,9 @@ export interface Probe {
   /** The value for the request's puts. No other request has it. */
   readonly value: string;
   /** Reports an entry that the request has read. */
-  saw(entry: KeyValue | null | undefined): void;
+  readonly saw: (entry: KeyValue | null | undefined) => void;
   /** Reports that the answer has revealed something for which `need` is required. */
-  revealed(need: Need): void;
+  readonly revealed: (need: Need) => void;
 }
 
 export interface Request {

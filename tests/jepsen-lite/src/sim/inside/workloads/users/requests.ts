@@ -25,7 +25,7 @@ interface Part {
   readonly what: string;
   readonly need: Need;
   operation(value: string): Operation | Txn;
-  send(client: Client, probe: Probe): Promise<unknown>;
+  readonly send: (client: Client, probe: Probe) => Promise<unknown>;
 }
 
 function drawPut(random: Random): Part {
