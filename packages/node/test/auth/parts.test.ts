@@ -184,7 +184,7 @@ describe("a wrong password at a member without a leader (A5)", () => {
     const group = {
       hasData: true,
       leader: null as object | null,
-      read: ({ granted }: { granted(): void }) => granted(),
+      read: ({ granted }: { granted: () => void }) => granted(),
     };
     const named = (name: string): User | null => {
       group.leader = {};
