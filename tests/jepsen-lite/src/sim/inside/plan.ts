@@ -60,6 +60,9 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (workloads.every(({ name }) => WITHOUT_HISTORY.includes(name)))
     Object.assign(settings, { historyKeepMs });
   const faults = drawFaults(random, workloads);
+  // Only etcd's API can send an answer that is too large for the state machine (E7).
+  if (workloads.every(({ name }) => name.startsWith("etcd")) && random.chance(0.5))
+    Object.assign(settings, { maxAnswerBytes: KIB });
   if (random.chance(0.3) && !faults.includes(ambush)) faults.push(ambush);
   return {
     cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },

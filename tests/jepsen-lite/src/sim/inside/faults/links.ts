@@ -65,7 +65,7 @@ export const starve: Fault = {
       scene,
       links,
       Infinity,
-      Number(plan.cluster.settings.requestTimeoutMs) * random.magnitude(0.5, 2),
+      Number(plan.cluster.settings.requestTimeoutMs) * random.magnitude(0.5, 4),
     );
     if (random.chance(0.5)) await reset.strike({ ...scene, focus: name });
   },

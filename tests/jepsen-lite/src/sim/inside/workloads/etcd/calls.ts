@@ -34,7 +34,8 @@ export async function makeCall(link: Link, kind: Kind, asked: Init<RequestOp>, c
     call.answer = await send(link, request);
   } catch (error) {
     call.error = error as RaftKvError;
-    if (call.error.message.endsWith("is a future revision") && Math.max(...pastOf(request)) <= oldest())
+    const isFuture = /^etcdserver: .* a future revision$/.test(call.error.message);
+    if (isFuture && Math.max(...pastOf(request)) <= oldest())
       throw new Error(`${describe(call)} is told that a revision up to ${oldest()} is in the future`, {
         cause: error,
       });

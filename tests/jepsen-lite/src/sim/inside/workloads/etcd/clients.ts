@@ -102,7 +102,11 @@ export class Clients {
     );
     const stream = this.#watching.get(place);
     if (stream !== undefined && random.chance(0.3)) this.#steer(stream);
-    if (random.chance(0.4)) await this.#call(link, "serializable", this.#requests.read(true));
+    // The writer does not wait for this read, so that reads pile up at a member that lags.
+    if (random.chance(0.5))
+      this.#stage.load.alongside(
+        async () => void (await this.#call(link, "serializable", this.#requests.read(true))),
+      );
   }
 
   async #read(link: Link): Promise<void> {

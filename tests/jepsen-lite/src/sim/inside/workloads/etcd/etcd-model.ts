@@ -8,7 +8,7 @@ const CLIENTS = new WeakMap<Load, Clients>();
 
 export const etcdModel: Workload = {
   name: NAME,
-  faults: ["starve", "kill", "reset", "transfer"],
+  faults: ["starve", "kill", "lag", "transfer"],
   async start(stage) {
     const clients = new Clients(stage);
     CLIENTS.set(stage.load, clients);

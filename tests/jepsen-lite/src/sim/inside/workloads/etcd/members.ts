@@ -12,7 +12,7 @@ const NO_EFFECT = /^(?:etcdserver|raftkv): (?!request timed out|the request was 
 /** No request of this workload deserves one of these codes. */
 const WRONG_CODES: readonly number[] = [STATUS.invalidArgument, STATUS.internal, STATUS.unimplemented];
 /** A client waits this much longer than the member does, so that it sees what the member does at its deadline. */
-const PATIENCE_MS = 1_000;
+const PATIENCE_MS = 2_000;
 
 /** What was known when a request was sent. */
 export interface Moment {
