@@ -20,6 +20,8 @@ const RECONNECT_MS = 40;
 const STREAM_MS = [300, 5_000] as const;
 /** This is less than the shortest request timeout, and than the shortest life of a member's own session. */
 const EARLY_MS = 900;
+/** The writers stop after this many calls, because a member with a slow snapshot could otherwise never catch up. */
+const CALLS_MAX = 2_500;
 const AFTER_FAULTS = { limitMs: 30_000, everyMs: 50 };
 
 export class Clients {
@@ -80,6 +82,7 @@ export class Clients {
 
   /** Writes once or several times at once, and then often looks at the same member for the writes. */
   async #write(link: Link, place: number): Promise<void> {
+    if (this.#calls.length > CALLS_MAX) return;
     const random = this.#random;
     const write = async (delayMs: number): Promise<void> => {
       if (delayMs > 0) await pause(delayMs);
@@ -96,12 +99,12 @@ export class Clients {
         call.error?.message.endsWith("timed out") === true
       )
         this.#givenUp.push({ call, process });
+      const stream = this.#watching.get(place);
+      if (stream !== undefined && random.chance(0.3)) this.#steer(stream);
     };
     await Promise.all(
       Array.from({ length: random.pick([1, 1, 2, 4]) }, (_, at) => write(at * random.below(10))),
     );
-    const stream = this.#watching.get(place);
-    if (stream !== undefined && random.chance(0.3)) this.#steer(stream);
     // The writer does not wait for this read, so that reads pile up at a member that lags.
     if (random.chance(0.5))
       this.#stage.load.alongside(

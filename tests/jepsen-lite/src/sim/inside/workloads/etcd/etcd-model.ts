@@ -8,7 +8,7 @@ const CLIENTS = new WeakMap<Load, Clients>();
 
 export const etcdModel: Workload = {
   name: NAME,
-  faults: ["starve", "kill", "lag", "transfer"],
+  faults: ["starve", "starve", "kill", "delay", "lag", "transfer"],
   async start(stage) {
     const clients = new Clients(stage);
     CLIENTS.set(stage.load, clients);
