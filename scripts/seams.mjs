@@ -56,14 +56,14 @@ const PURE_GLOBALS = new Set(
   `undefined NaN Infinity Object Array Boolean Number BigInt String Symbol RegExp JSON Math Reflect Function Promise Map Set
   WeakMap WeakSet Error AggregateError RangeError SyntaxError TypeError URIError ArrayBuffer DataView Int8Array Uint8Array
   Int16Array Uint16Array Int32Array Uint32Array Float32Array Float64Array BigInt64Array BigUint64Array Buffer TextDecoder
-  TextEncoder URL URLSearchParams AbortController AbortSignal decodeURIComponent encodeURIComponent structuredClone
+  TextEncoder URL URLSearchParams AbortController decodeURIComponent encodeURIComponent structuredClone
   queueMicrotask parseInt parseFloat Proxy`.split(/\s+/),
 );
 /** Only some members of these globals are safe, so the code must name the member. The bundler replaces `Math.random`. */
 const HAS_MEMBER = {
   process: (name) => name in GLOBALS.process,
   performance: (name) => name in GLOBALS.performance,
-  AbortSignal: (name) => name !== "timeout",
+  AbortSignal: (name) => name in GLOBALS.AbortSignal,
   Math: () => true,
 };
 

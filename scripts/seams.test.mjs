@@ -37,7 +37,7 @@ describe("the seams of the simulator", () => {
     ["global.Date.now();", "uses global"],
     ["new WeakRef({});", "uses WeakRef"],
     ["new FinalizationRegistry(() => {});", "uses FinalizationRegistry"],
-    ["AbortSignal.timeout(5);", "uses AbortSignal.timeout"],
+    ["AbortSignal.abort();", "uses AbortSignal.abort"],
     ["process.hrtime.bigint();", "uses process.hrtime"],
     ["performance.timeOrigin;", "uses performance.timeOrigin"],
     ["const { random } = Math;", "uses Math as a whole"],

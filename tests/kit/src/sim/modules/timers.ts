@@ -94,6 +94,7 @@ export const promises = {
 
 /** Stands in for the static methods of `AbortSignal`. */
 export const abortSignals = {
+  [Symbol.hasInstance]: (value: unknown): boolean => value instanceof AbortSignal,
   any: (signals: AbortSignal[]): AbortSignal => AbortSignal.any(signals),
   timeout(ms: number): AbortSignal {
     const controller = new AbortController();
