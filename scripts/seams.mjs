@@ -41,17 +41,18 @@ export const HARMLESS = {
   "node/src/base/version.ts": ["createRequire"],
   "node/src/settings/config-file.ts": ["createRequire"],
   "node/src/log-lines/line-format.ts": ["createRequire"],
-  // A simulation never takes these branches: Bun, an unusual file system, and a scrape of the metrics.
+  // A simulation never takes these branches: Bun, and an unusual file system.
   "client/src/transport/web-socket.ts": ["require"],
   "store/src/disk/file-system-space.ts": ["execFile"],
-  "node/src/metrics/metrics.ts": ["collectDefaultMetrics", "ofProcess"],
+  // The simulated process has no metrics of its own, so this registry is the same for every node and seed.
+  "node/src/metrics/metrics.ts": ["ofProcess"],
 };
 
 const MODULES = { ...STAND_INS, "node:worker_threads": workerThreads(() => "") };
 const OURS = /^(?:\.|raft-ts|@raftkv\/)/;
-/** The pure modules have a few exports that load other modules, use the thread pool or start real timers. */
+/** The pure modules have a few exports that load other modules or use the thread pool. */
 const IMPURE_EXPORT =
-  /^(?:createRequire|collectDefaultMetrics|(?:gzip|gunzip|unzip|(?:in|de)flate(?:Raw)?|(?:brotli|zstd)\w+ompress)|create(?:Gzip|Gunzip|Unzip|Inflate|Deflate|Brotli|Zstd)\w*)$/;
+  /^(?:createRequire|(?:gzip|gunzip|unzip|(?:in|de)flate(?:Raw)?|(?:brotli|zstd)\w+ompress)|create(?:Gzip|Gunzip|Unzip|Inflate|Deflate|Brotli|Zstd)\w*)$/;
 const PURE_GLOBALS = new Set(
   `undefined NaN Infinity Object Array Boolean Number BigInt String Symbol RegExp JSON Math Reflect Function Promise Map Set
   WeakMap WeakSet Error AggregateError RangeError SyntaxError TypeError URIError ArrayBuffer DataView Int8Array Uint8Array
@@ -70,6 +71,8 @@ const HAS_MEMBER = {
 const SEAMS = "tests/kit/src/sim/modules/seams.ts";
 const OR_LIST = "or list the file in scripts/seams.mjs if the simulator never runs it";
 const NO_STAND_IN = `which the simulator does not provide: use something that ${SEAMS} has, add a stand-in there, ${OR_LIST}`;
+const WEAK_TIMER =
+  "whose real timer depends on the garbage collector: abort a controller with a timer from timers.ts";
 const SHARED = `which all simulated nodes and seeds would share: keep the state in an object, add the file to PER_PROCESS in tests/kit/src/sim/bundle.ts, ${OR_LIST}`;
 
 const TYPE_KEYS =
@@ -113,13 +116,14 @@ function importFindings(node) {
   });
 }
 
-function globalFindings({ name }, parent) {
+function globalFindings({ name }, parent, isProduct) {
   if (!Object.hasOwn(HAS_MEMBER, name))
     return PURE_GLOBALS.has(name) || name in GLOBALS ? [] : [{ name, says: `uses ${name}, ${NO_STAND_IN}` }];
-  if (parent.operator === "instanceof") return [];
   if (parent.type !== "MemberExpression" || parent.computed)
     return [{ name, says: `uses ${name} as a whole, which hides the member: write ${name}.NAME` }];
   const member = `${name}.${parent.property.name}`;
+  if (isProduct && member === "AbortSignal.timeout")
+    return [{ name: member, says: `uses ${member}, ${WEAK_TIMER}` }];
   return HAS_MEMBER[name](parent.property.name)
     ? []
     : [{ name: member, says: `uses ${member}, ${NO_STAND_IN}` }];
@@ -146,7 +150,9 @@ export function seamProblems(path, text) {
   const findingsOf = ({ node, parent, role }) => {
     if ((node.source ?? null) !== null) return importFindings(node);
     if (node.type !== "Identifier") return PER_PROCESS.includes(path) ? [] : variableFindings(node, parent);
-    return role === "use" && !bound.has(node.name) ? globalFindings(node, parent) : [];
+    return role === "use" && !bound.has(node.name)
+      ? globalFindings(node, parent, path.startsWith("packages/"))
+      : [];
   };
   return nodes.flatMap((one) =>
     findingsOf(one)

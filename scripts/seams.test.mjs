@@ -14,7 +14,7 @@ describe("the seams of the simulator", () => {
     'export * from "./b.js";',
     'export { delay } from "@raftkv/protocol/timers";',
     "const a = Date.now() + Math.random() + process.uptime();",
-    "const a = AbortSignal.any([]) instanceof AbortSignal;",
+    "const a = AbortSignal.any([]);",
     "function a({ fetch }: B, crypto: WeakRef<B>) { let b = fetch(crypto); return { process: b.globalThis }; }",
     'const a = "fetch(process.hrtime())"; // let b = new WeakRef(a);',
     "class A { static readonly B = 1; #fetch() {} }",

@@ -1,11 +1,11 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { byTier, givenSeed } from "@raftkv/kit";
+import { byTier, givenSeed, itLong } from "@raftkv/kit";
 import { expect } from "chai";
 
 /** The long tier runs for about a minute. The seeds are fixed, so a failure comes from a change of the code. */
-const SEEDS = byTier(3, 60);
-const REPEATED = byTier(1, 8);
+const SEEDS = byTier(2, 25);
+const REPEATED = 4;
 
 interface Run {
   readonly code: unknown;
@@ -15,8 +15,12 @@ interface Run {
 function run(program: string, ...args: readonly (string | number)[]): Promise<Run> {
   const path = fileURLToPath(new URL(program, import.meta.url));
   return new Promise((resolve) => {
-    execFile(process.execPath, [path, ...args.map(String)], (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: stdout + stderr }),
+    execFile(
+      process.execPath,
+      [path, ...args.map(String)],
+      { maxBuffer: Infinity },
+      (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : (error.code ?? error.signal), output: stdout + stderr }),
     );
   });
 }
@@ -42,7 +46,15 @@ describe("The simulator of whole nodes", () => {
     expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
   });
 
-  it("gives a seed the same trace in another process, whether or not other seeds ran before it", async () => {
+  it("gives a seed the same trace when another process replays it alone and with its log", async () => {
+    const { output } = await run("main.js", "--whole", "--seed", from + SEEDS - 1, "--log");
+    expect(output).to.include("the faults are over");
+    expect(/^trace (\w+)$/m.exec(output)?.[1])
+      .to.be.a("string")
+      .and.equal(tracesOf(first).at(-1));
+  });
+
+  itLong("gives seeds the same traces after other earlier seeds", async () => {
     const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
     expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));
   });

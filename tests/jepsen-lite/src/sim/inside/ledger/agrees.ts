@@ -13,7 +13,8 @@ export function agrees(expected: unknown, actual: unknown, isOfClient = false): 
     return isOfClient && Buffer.from(expected).toString() === (actual ?? "");
   }
   if (isOfClient && typeof expected === "number") return isDue(expected) && actual === 0;
-  if (isOfClient && actual === undefined) return expected === null || String(expected) === "";
+  if (isOfClient && actual === undefined)
+    return expected === null || expected === "" || (Array.isArray(expected) && expected.length === 0);
   if (typeof expected !== "object" || typeof actual !== "object" || expected === null || actual === null)
     return false;
   if (Array.isArray(expected) && expected.length !== (actual as unknown[]).length) return false;

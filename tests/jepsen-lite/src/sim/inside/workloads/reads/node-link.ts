@@ -22,7 +22,7 @@ const EXCUSES: ReadonlySet<string> = new Set([
 export interface Request {
   readonly what: string;
   readonly op: "read" | "write";
-  encode(id: number, deadlineMs: number): WireRequest;
+  readonly encode: (id: number, deadlineMs: number) => WireRequest;
 }
 
 /**
@@ -59,10 +59,13 @@ export class NodeLink {
     if (endpoint === this.#endpoint && (this.#isOpening || this.#connection?.closed === false)) return;
     this.#connection?.close();
     [this.#endpoint, this.#connection, this.#isOpening] = [endpoint, null, true];
-    void WireConnection.open(endpoint, SILENCE_MS).then((connection) => {
-      if (endpoint !== this.#endpoint || !this.#isOpening || this.#load.isEnding) return connection?.close();
-      [this.#connection, this.#isOpening] = [connection, false];
-    });
+    void this.#open(endpoint);
+  }
+
+  async #open(endpoint: string): Promise<void> {
+    const connection = await WireConnection.open(endpoint, SILENCE_MS);
+    if (endpoint !== this.#endpoint || !this.#isOpening || this.#load.isEnding) connection?.close();
+    else [this.#connection, this.#isOpening] = [connection, false];
   }
 
   /** Sends a request if the link is up. `onReply` gets every reply that says something about the data. */
