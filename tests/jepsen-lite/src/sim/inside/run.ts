@@ -16,6 +16,11 @@ import type { Stage } from "./workloads/workload.js";
 
 /** Once the faults have stopped, every workload must get this many answers within this time. */
 const PROGRESS = { answers: 3, limitMs: 60_000, everyMs: 100 };
+/**
+ * A change of members that outlasts the faults gets this long under load. With the tiny log of some seeds, a learner
+ * needs one snapshot after another, and catches up only when the writes have stopped.
+ */
+const CHANGE_UNDER_LOAD_MS = 5_000;
 const LAST_LOOK_MS = 20_000;
 const RUN_MS_MAX = 10 * 60_000;
 /** A run with more callbacks than this is caught in a loop. */
@@ -90,11 +95,13 @@ async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void>
   await pause(plan.faultsMs, { signal: load.signal }).catch(() => undefined);
   if (load.failure !== null) throw load.failure;
   over.abort();
-  await Promise.all(nemeses);
-  cluster.world.tell("fault", "the faults are over");
-  cluster.world.network.slowPacketChance = 0;
-  for (const machine of cluster.machines.values()) calmMachine(machine);
-  for (const name of cluster.names) operator.revive(name);
+  const calm = Promise.all(nemeses).then(() => {
+    cluster.world.tell("fault", "the faults are over");
+    cluster.world.network.slowPacketChance = 0;
+    for (const machine of cluster.machines.values()) calmMachine(machine);
+    for (const name of cluster.names) operator.revive(name);
+  });
+  await Promise.race([calm, pause(CHANGE_UNDER_LOAD_MS)]);
 
   load.countFromNow();
   for (const { name } of plan.workloads) {
@@ -102,6 +109,7 @@ async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void>
     await until(`${name} goes on after the faults`, goesOn, PROGRESS);
   }
   await load.rest();
+  await calm;
   for (const workload of plan.workloads)
     await workload.finish?.(stage, await load.client({ timeoutMs: LAST_LOOK_MS }));
   for (const workload of plan.workloads) {
