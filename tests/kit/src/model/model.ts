@@ -61,7 +61,9 @@ export class Model {
     const { command, envelope, given, stampMs } = entry;
     if (command === null) return null;
     this.logTimeMs = Math.max(this.logTimeMs, stampMs);
-    if (given?.kind === "refused" && given.code === "UNAUTHENTICATED") return given;
+    // A request without a login, or in another user's session, does not touch the session (A5).
+    if (given?.kind === "refused" && ["UNAUTHENTICATED", "SESSION_EXPIRED"].includes(given.code))
+      return given;
     if (envelope.session === 0) return given ?? this.#outcome(command, entry);
     const session = this.sessions.get(envelope.session);
     if (session === undefined) {

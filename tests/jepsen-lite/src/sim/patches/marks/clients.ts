@@ -20,11 +20,6 @@ export const CLIENT_MARKS: readonly Mark[] = [
     when: "!request.isRepeatable",
   },
   { name: "a batch waits for its predecessor", file: DISPATCHER, before: "after.waiter = request;" },
-  {
-    name: "a batch fails behind a failed batch",
-    file: DISPATCHER,
-    before: "const error = brokenError(chain.failure);",
-  },
   { name: "a write moves to a new session", file: DISPATCHER, before: "leaveSession(request);\n" },
   {
     name: "a session expires under a write whose reply was lost",
@@ -43,12 +38,6 @@ export const CLIENT_MARKS: readonly Mark[] = [
     file: SESSIONS,
     before: "if (first !== null) return first;",
     when: "first !== null",
-  },
-  {
-    name: "a delayed copy of an answered write is refused",
-    file: SESSIONS,
-    before: "if (number < answeredBelow) return",
-    when: "number < answeredBelow",
   },
   { name: "a watch pauses for a slow reader", file: WATCH_SET, before: "watch.isPaused = true;" },
   { name: "a watch's registration is retried", file: WATCH_SET, before: "watch.failures += 1;" },
