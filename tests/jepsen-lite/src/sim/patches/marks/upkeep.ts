@@ -25,10 +25,10 @@ export const UPKEEP_MARKS: readonly Mark[] = [
     before: "request.requester?.refused(request.entry === null ? notLeader",
   },
   {
-    name: "a node learns of its removal in a handshake",
+    name: "a removed member that still runs is refused",
     file: "node/src/peer/formation.ts",
-    before: "this.#adopt(peer);",
-    when: "this.#isReplaced(peer)",
+    before: "return refusal;",
+    when: 'refusal.code === "REMOVED"',
   },
   {
     name: "a member with a wiped disk is refused",
