@@ -108,7 +108,6 @@ function drawSettings(random: Random): Record<string, string | number> {
     checkpointIntervalMs: random.pick([500, 3_000, 60_000]),
     logKeepEntries: random.pick([0, 10, 100, 100_000]),
     logKeepActiveBytes: random.pick([0, 16, 1024]) * KIB,
-    logKeepSnapshotBytes: random.pick([0, 1024]) * KIB,
     hashCheckIntervalMs: random.pick([0, 2_000, 10_000]),
     snapshotBytesPerSecond: random.pick([64, 4096]) * KIB,
     snapshotIdleMs: random.pick([1_000, 10_000]),

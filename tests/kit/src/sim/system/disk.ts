@@ -29,6 +29,8 @@ export class Disk {
   stalledUntilMs = 0;
   /** While this is not null, writes to the write-ahead log wait here instead of starting. */
   heldLogWrites: (() => void)[] | null = null;
+  /** Is called when an asynchronous sync begins. */
+  onSync: () => void = () => undefined;
   readonly #world: World;
   readonly #random: Random;
 
@@ -51,6 +53,7 @@ export class Disk {
 
   /** Runs `act` after the time that the operation takes, unless `owner` has ended by then. */
   later(owner: Process, kind: "operation" | "sync", act: () => void): void {
+    if (kind === "sync") this.onSync();
     const fromMs = Math.max(owner.nowMs, this.#world.nowMs, this.stalledUntilMs);
     this.#world.at(fromMs + this.drawMs(kind), () => {
       if (owner.isAlive) act();

@@ -1,7 +1,7 @@
 import { ambush } from "./ambush.js";
 import { lostReplies } from "./clients.js";
 import { comeback, crashLoop, election, pileUp } from "./combined.js";
-import { diskFull, diskStall, flip } from "./disks.js";
+import { diskFull, diskStall, flip, tornWrite } from "./disks.js";
 import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset, starve } from "./links.js";
 import { logDamage, wipe } from "./losses.js";
@@ -31,6 +31,7 @@ export const FAULTS: readonly Fault[] = [
   diskStall,
   diskFull,
   flip,
+  tornWrite,
   transfer,
   leases,
   member,

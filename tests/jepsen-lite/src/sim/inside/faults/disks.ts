@@ -33,6 +33,28 @@ export const diskFull: Fault = {
   },
 };
 
+/** Cuts the power when the next sync begins, because a power loss at a random time seldom tears a write. */
+export const tornWrite: Fault = {
+  name: "torn-write",
+  async strike(scene) {
+    const { world } = scene.cluster;
+    const machine = scene.cluster.machine(victim(scene));
+    let isArmed = true;
+    const losePower = (): void => {
+      if (!isArmed) return;
+      isArmed = false;
+      tell(scene, `${machine.name} loses power during a sync`);
+      machine.losePower();
+    };
+    machine.disk.onSync = () => {
+      if (isArmed) world.at(world.nowMs, losePower);
+    };
+    await last(scene);
+    isArmed = false;
+    scene.operator.revive(machine.name);
+  },
+};
+
 /** Damages the store of one member in a run, so that another member always has the data. */
 export const flip: Fault = {
   name: "flip",

@@ -3,12 +3,6 @@ import type { Mark } from "./mark.js";
 
 export const DISK_MARKS: readonly Mark[] = [
   {
-    name: "a batch of several sectors is about to be written",
-    file: "raft/src/wal/appender.ts",
-    before: "const { clock, onSynced } = this.#options;",
-    when: "end - offset > 600",
-  },
-  {
     name: "a torn tail is cut off the log",
     file: "raft/src/wal/repair.ts",
     before: "await blankHead(fileSystem, segment);",

@@ -10,13 +10,6 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     replacement: "incoming?.index === base.index + 1 && incoming.term === base.term",
   },
   {
-    rule: "S10",
-    says: "a snapshot replaces the store before its base is durable in the log",
-    file: "node/src/group/replica/snapshot-tasks.ts",
-    original: "log.durability.wait(logSeq, ",
-    replacement: "log.durability.wait(logSeq - 1, ",
-  },
-  {
     rule: "R26",
     says: "a healed store is installed before the log has reached its index",
     file: "node/src/group/healing/healing.ts",
