@@ -12,7 +12,6 @@ const NAME = "consumer";
 const INPUT = "consumer/input";
 const OUTPUT = "consumer/output";
 const POSITION = "consumer/position";
-const COUNT = "consumer/count";
 /** A copy may wait for another copy's lease, and then for what looks like an unfinished import. */
 const LAST_CONSUMER = { limitMs: 60_000, everyMs: 100 };
 
@@ -33,7 +32,7 @@ export const consumer: Workload = {
         return random.chance(0.5) ? input.trim(seq) : input.delete();
       });
     });
-    for (let copies = random.between(1, 3); copies > 0; copies -= 1) {
+    for (let copies = random.pick([1, 2, 3, 3]); copies > 0; copies -= 1) {
       let client: Client | null = null;
       load.loop(random.fork(), 100, async () => {
         client ??= await load.client().catch(() => null);
@@ -78,16 +77,16 @@ export const consumer: Workload = {
 
 /** Runs one copy of the consumer until it is stopped or its stream is deleted. */
 async function consume({ random }: Stage, client: Client, signal: AbortSignal): Promise<void> {
+  const slowChance = random.pick([0, 0.05, 0.3]);
   const handler: RecordHandler = async (record, tx) => {
-    const count = Number((await tx.get(COUNT))?.text() ?? 0);
     // A slow handler lets another copy take over, and both then try to commit the same record.
-    if (random.chance(0.05)) await pause(random.magnitude(10, 1_000));
-    tx.put(COUNT, String(count + 1));
+    if (random.chance(slowChance)) await pause(random.magnitude(100, 1_500));
+    // The handler reads no key, because a conflict on that key would hide a missing check of the position.
     tx.append(OUTPUT, [{ body: record.body }]);
   };
   const options = {
     batchSize: random.pick([1, 1, 4]),
-    takeOverMs: random.pick([200, 20_000]),
+    takeOverMs: random.pick([50, 50, 20_000]),
     skipTrimmed: true,
     signal,
   };
@@ -131,7 +130,4 @@ function checkOutput({ last, steps }: Ledger): void {
       [taken, checked] = [at + 1, checked + 1];
     }
   }
-  const count = Number(String(last.keys.get(Buffer.from(COUNT))?.value ?? 0));
-  if (count !== output.length)
-    throw new Error(`the consumer has counted ${count} of ${output.length} records`);
 }

@@ -74,6 +74,12 @@ function write(run: Retention, client: Client, name: string): Promise<unknown> {
     examiner.write({ kind: "streamChange", name: Buffer.from(name), change: asked }, send, (result) =>
       view(result as Changed),
     );
+  const create = (settings: StreamCreateOptions, how: StreamCreateOptions) =>
+    change(
+      { kind: "create", settings, ...how },
+      () => stream.create({ ...settings, ...how }),
+      ({ existed, stream: info }) => ({ ...info, created: !existed }),
+    );
   const draw = random.below(100);
   if (draw < 60) return appendTo(run, client, name);
   if (draw < 75) {
@@ -84,27 +90,22 @@ function write(run: Retention, client: Client, name: string): Promise<unknown> {
     return change({ kind: "trim", seq }, () => stream.trim(seq));
   }
   if (draw < 85) {
-    const settings = drawSettings(random);
-    const how = {
-      startSeq: random.pick([0, 0, 7, 99_999_998]),
-      ifExists: random.chance(0.2) ? "refuse" : "update",
-    } as const;
-    const send = () => stream.create({ ...settings, ...how });
-    return change({ kind: "create", settings, ...how }, send, ({ existed, stream: info }) => ({
-      ...info,
-      created: !existed,
-    }));
+    const ifExists = random.chance(0.2) ? "refuse" : "update";
+    return create(drawSettings(random), { startSeq: random.pick([0, 0, 7, 99_999_998]), ifExists });
   }
   if (draw < 90) {
     const fence = random.chance(0.5) ? null : random.pick(FENCES);
     return change({ kind: "fence", fence: Buffer.from(fence ?? "") }, () => stream.fence(fence));
   }
-  if (draw < 94)
-    return change(
+  if (draw < 94) {
+    const deleted = change(
       { kind: "delete" },
       () => stream.delete(),
       ({ existed }) => ({ deleted: existed }),
     );
+    // A successor that continues the sequence numbers is the hardest for a reader to tell from the deleted stream.
+    return Promise.all([deleted, random.chance(0.5) && create({}, { startSeq: next })]);
+  }
   // An ordinary key and a stream exclude each other from the stream's range (F8).
   const key = `${name}\0${random.pick(["key", String(next).padStart(16, "0")])}`;
   if (draw < 96) return examiner.write(put(key, "").op, () => client.put(key, ""));
