@@ -71,15 +71,19 @@ function readTxn({ examiner, ledger, requests }: History, client: Client): Promi
 /** Reads the lease index: either the keys of a lease, or the keys that have a time to live. */
 function readLeases({ examiner, ledger, leases, random }: History, client: Client): Promise<void> {
   if (leases.length === 0 || random.chance(0.5)) {
-    const list = async (): Promise<unknown[]> => {
-      const keys = [];
-      for await (const { key } of client.expiringKeys()) keys.push(key);
-      return keys;
+    const listed: Uint8Array[] = [];
+    const list = async (): Promise<unknown> => {
+      for await (const { key } of client.expiringKeys()) listed.push(key);
+      return listed;
     };
-    return examiner.read({ expiringKeys: true }, list, ({ keys }) =>
+    // The list may omit a key whose time to live changes while the list is read.
+    const isOmitted = (index: number, key: Uint8Array, lease: number): boolean =>
+      !listed.some((one) => agrees(key, one)) &&
+      ledger.steps.slice(index).some(({ keys }) => keys.get(key)?.lease !== lease);
+    return examiner.read({ expiringKeys: true }, list, ({ index, keys }) =>
       keys
         .all()
-        .filter(({ lease }) => isDue(lease))
+        .filter(({ key, lease }) => isDue(lease) && !isOmitted(index, key, lease))
         .sort((a, b) => a.lease - b.lease)
         .map(({ key }) => key),
     );
