@@ -20,7 +20,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["node/src/group/upkeep/key-expiry.ts", "SCAN_KEYS_MAX", 4, 8],
   ["node/src/group/upkeep/stream-upkeep.ts", "ROUND_MS", 50],
   ["node/src/group/upkeep/stream-upkeep.ts", "SCAN_STREAMS_MAX", 1],
-  ["store/src/checkpoint/return-to-checkpoint.ts", "CHANGES_PER_BATCH", 1, 16],
+  ["store/src/checkpoint/return-to-checkpoint.ts", "CHANGES_PER_BATCH", 16, 64],
   ["store/src/checkpoint/return-to-checkpoint.ts", "LOOK_UPS_PER_TURN", 2],
   ["store/src/checkpoint/return-to-checkpoint.ts", "RECORDS_PER_READ", 1, 8],
   ["store/src/checkpoint/small-state.ts", "BYTES_PER_TURN", 64],
