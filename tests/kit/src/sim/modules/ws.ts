@@ -139,7 +139,8 @@ export class WebSocket extends EventEmitter {
   /** Every write holds whole frames, and raftkv masks with zeros, so the payloads can be handed on as they are. */
   #parse(bytes: Buffer): void {
     for (let at = 0; at < bytes.length;) {
-      const [opcode, second] = [(bytes[at] as number) & 0x0f, bytes[at + 1] as number];
+      const opcode = (bytes[at] as number) & 0x0f;
+      const second = bytes[at + 1] as number;
       const short = second & 0x7f;
       const length =
         short < 126 ? short : short === 126 ? bytes.readUInt16BE(at + 2) : bytes.readUInt32BE(at + 6);

@@ -27,7 +27,8 @@ export class Heap<T extends Timed> {
 
   take(): T | undefined {
     const items = this.#items;
-    const [first, last] = [items[0], items.pop()];
+    const first = items[0];
+    const last = items.pop();
     if (last === undefined || items.length === 0) return first;
     let at = 0;
     for (let child = 1; child < items.length; child = 2 * at + 1) {

@@ -28,7 +28,8 @@ export class LevelRecords implements Attachment {
 
   /** Returns the index of the first record at or after `key`. */
   indexOf(key: string): number {
-    let [low, high] = [0, this.records.length];
+    let low = 0;
+    let high = this.records.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.records[middle] as LevelRecord)[0] < key) low = middle + 1;

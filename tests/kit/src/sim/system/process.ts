@@ -168,25 +168,26 @@ export class Process {
   #nextCallback(): Callback | null {
     for (;;) {
       const isTimerDue = this.#phase === "timers" && (this.#firstTimer()?.atMs ?? Infinity) <= this.#turnMs;
-      const next = isTimerDue ? this.#timers.take() : this.#batch[this.#batchAt++];
-      if (next === undefined) {
-        if (!this.#nextPhase()) return null;
-      } else if (next.run !== null) return next.run;
+      if (isTimerDue || this.#batchAt < this.#batch.length) {
+        const { run } = (isTimerDue ? this.#timers.take() : this.#batch[this.#batchAt++]) as Pending;
+        if (run !== null) return run;
+      } else if (!this.#nextPhase()) return null;
     }
   }
 
   /** Returns false if the turn is over and nothing is ready for another. */
   #nextPhase(): boolean {
-    this.#batchAt = 0;
-    this.#batch.length = 0;
     if (this.#phase === "timers") {
       this.#phase = "io";
-      [this.#batch, this.#ready] = [this.#ready, this.#batch];
-      if (this.#batch.length > 1 && this.random.chance(SHUFFLED_SHARE))
-        this.#batch = this.random.shuffled(this.#batch);
+      if (this.#ready.length === 0) return true;
+      const isShuffled = this.#ready.length > 1 && this.random.chance(SHUFFLED_SHARE);
+      this.#begin(isShuffled ? this.random.shuffled(this.#ready) : this.#ready);
+      this.#ready = [];
     } else if (this.#phase === "io") {
       this.#phase = "immediates";
-      [this.#batch, this.#immediates] = [this.#immediates, this.#batch];
+      if (this.#immediates.length === 0) return true;
+      this.#begin(this.#immediates);
+      this.#immediates = [];
     } else {
       this.#turnMs = this.#clockMs();
       const isTimerDue = (this.#firstTimer()?.atMs ?? Infinity) <= this.#turnMs;
@@ -194,5 +195,10 @@ export class Process {
       this.#phase = "timers";
     }
     return true;
+  }
+
+  #begin(batch: Pending[]): void {
+    this.#batch = batch;
+    this.#batchAt = 0;
   }
 }
