@@ -6,7 +6,7 @@ import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset, starve } from "./links.js";
 import { logDamage, wipe } from "./losses.js";
 import { leases, member, transfer } from "./members.js";
-import { clock, crowded, kill, lag, powerLoss, stall, stop } from "./processes.js";
+import { clock, crowded, dissent, kill, lag, powerLoss, stall, stop } from "./processes.js";
 
 export const FAULTS: readonly Fault[] = [
   kill,
@@ -16,6 +16,7 @@ export const FAULTS: readonly Fault[] = [
   crowded,
   lag,
   clock,
+  dissent,
   partition,
   oneWay,
   lane,

@@ -82,3 +82,20 @@ export const lag: Fault = {
     end();
   },
 };
+
+/** One clock is wrong while another member is down, for so long that the leader finds no majority for any time (F11). */
+export const dissent: Fault = {
+  name: "dissent",
+  async strike(scene) {
+    const { cluster, operator, random } = scene;
+    if ([...cluster.machines.values()].some(({ wallErrorMs }) => wallErrorMs !== 0)) return;
+    const [wrong, down] = random.shuffled(cluster.names) as [string, string];
+    const machine = cluster.machine(wrong);
+    machine.wallErrorMs = random.pick([-1, 1]) * random.pick([5_000, 86_400_000]);
+    tell(scene, `${down} is killed, and the wall clock of ${wrong} jumps by ${machine.wallErrorMs} ms`);
+    cluster.kill(down);
+    await last(scene, random.between(3_000, 6_000));
+    machine.wallErrorMs = 0;
+    operator.revive(down);
+  },
+};

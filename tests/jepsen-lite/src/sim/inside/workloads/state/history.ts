@@ -45,6 +45,8 @@ export const history: Workload = {
       timed: [],
     };
     RUNS.set(ledger, run);
+    // The leases must end with the load, because another workload's last check may wait until no lease is left.
+    load.signal.addEventListener("abort", () => run.leases.forEach((lease) => lease.stop()));
     const client = await load.client();
     const nodes = load.endpoints.map((_, at) => ofOneNode(load, at));
     // Writes come in bursts, so that entries are applied while the entry before them is still being checkpointed.
@@ -57,7 +59,6 @@ export const history: Workload = {
   },
   async finish({ ledger }, client) {
     const run = RUNS.get(ledger) as History;
-    for (const lease of run.leases) lease.stop();
     await checkPromptExpiry(run, client);
     await watchKeys(run, client, null);
     await checkCompactions(run);
@@ -118,7 +119,7 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
 
 /** Grants a lease, stops renewing one, or revokes one. */
 async function changeLease(
-  { examiner, leases, requests }: History,
+  { examiner, leases, load, requests }: History,
   client: Client,
   random: Random,
 ): Promise<void> {
@@ -134,7 +135,7 @@ async function changeLease(
       // The client renews a lease whose grant was slow, and the lease may have expired by then.
       throw isRefusal(error) ? new NothingDone() : error;
     });
-    if (random.chance(0.5)) lease.stop();
+    if (load.isEnding || random.chance(0.5)) lease.stop();
     if (leases.push(lease) > LEASES_KEPT) leases.shift()?.stop();
     requests.leases.splice(0, LEASES_KEPT, ...leases.map(({ id }) => id));
     return { kind: "leaseGrant", lease: lease.id, ttlMs: lease.ttlMs };
