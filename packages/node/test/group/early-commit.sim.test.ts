@@ -15,12 +15,18 @@ const WHILE_MS = 300;
 const heldWrites = (cluster: SimulatedCluster, name: string) =>
   cluster.machine(name).disk.heldLogWrites?.length;
 
+/** The write itself finishes, so a node that acknowledged before the sync would be caught. */
+function holdSyncs(cluster: SimulatedCluster, name: string): () => void {
+  cluster.machine(name).disk.holdsOnlySyncs = true;
+  return cluster.holdLog(name);
+}
+
 /** Holds the logs of two members, and shows that a put is committed only when `released` has synced it. */
 async function expectHeldUp(cluster: SimulatedCluster, held: string, released: string): Promise<void> {
   const { name: leader, revision } = await cluster.leader();
   await pause(WHILE_MS);
-  cluster.holdLog(held);
-  const release = cluster.holdLog(released);
+  holdSyncs(cluster, held);
+  const release = holdSyncs(cluster, released);
   let isAnswered = false;
   const answer = ask(cluster, leader, PUT).finally(() => (isAnswered = true));
   await pause(WHILE_MS);
@@ -38,7 +44,7 @@ describe("the syncs that count for a commit (§10.2.1, C8)", () => {
   it("need not include the leader's: a write that both followers have is answered", () =>
     simulate(UNSEALED, async (cluster, { name, revision }) => {
       await pause(WHILE_MS);
-      cluster.holdLog(name);
+      holdSyncs(cluster, name);
       expect(await ask(cluster, name, PUT)).to.include({ op: 1, revision: revision + 1 });
       expect(await ask(cluster, name, GET)).to.deep.include({ op: 2, value: Buffer.from("v") });
       expect(heldWrites(cluster, name)).to.equal(1);

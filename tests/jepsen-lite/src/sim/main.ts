@@ -11,6 +11,8 @@ import { runSeeds } from "./pool.js";
 
 /** A run of this many seeds fails if it misses a mark. */
 const COVERAGE_SEEDS = 2_000;
+/** A workload that has run this often must have got a verdict in at least half of its runs. */
+const VERDICT_RUNS = 30;
 const PROGRESS_MS = 10_000;
 const FAILURES_SHOWN = 3;
 
@@ -61,10 +63,22 @@ async function runOne(seed: number, options: Options): Promise<boolean> {
   return failure === null;
 }
 
+/** Prints the workloads that some runs could not judge. Returns false if one of them is mostly unjudged. */
+function reportUnjudged(verdicts: ReadonlyMap<string, readonly boolean[]>): boolean {
+  let isEnough = true;
+  for (const [name, runs] of verdicts) {
+    const unjudged = runs.filter((isJudged) => !isJudged).length;
+    if (unjudged > 0) log(`${name} had no verdict in ${unjudged} of its ${runs.length} runs`);
+    if (runs.length >= VERDICT_RUNS && 2 * unjudged > runs.length) isEnough = false;
+  }
+  return isEnough;
+}
+
 async function runMany(options: Options): Promise<boolean> {
   const { faults, from, jobs, seconds, workloads } = options;
   const total = options.seeds ?? (seconds === null ? 100 : Infinity);
   const reached = new Map(MARKS.map(({ name }) => [name, 0]));
+  const verdicts = new Map<string, boolean[]>();
   const bundle = await build(mutantOf(options));
   const beganMs = performance.now();
   const tookSeconds = (): number => (performance.now() - beganMs) / 1000;
@@ -83,6 +97,8 @@ async function runMany(options: Options): Promise<boolean> {
       sum.virtualMs += outcome.virtualMs;
       sum.operations += outcome.operations;
       for (const name of outcome.marks) reached.set(name, (reached.get(name) ?? 0) + 1);
+      for (const [name, isJudged] of Object.entries(outcome.judged))
+        verdicts.set(name, [...(verdicts.get(name) ?? []), isJudged]);
       if (options.traces) log(`seed ${outcome.seed} trace ${outcome.trace}`);
       if (outcome.failure !== null) explain(outcome, options, (sum.failed += 1) > FAILURES_SHOWN);
     },
@@ -97,8 +113,9 @@ async function runMany(options: Options): Promise<boolean> {
     sum.seeds >= COVERAGE_SEEDS && options.mutant === null && faults.length + workloads.length === 0;
   const missed = isCoverageDue ? [...reached].filter(([, count]) => count === 0) : [];
   for (const [name] of missed) log(`no seed has reached the mark "${name}"`);
+  const isJudged = reportUnjudged(verdicts);
   log(`${sum.seeds} seeds, ${sum.seeds - sum.failed} passed, ${sum.failed} failed`);
-  return sum.failed === 0 && missed.length === 0;
+  return sum.failed === 0 && missed.length === 0 && isJudged;
 }
 
 process.exitCode = await runProgram({

@@ -16,6 +16,8 @@ export interface Outcome {
   /** A one-line description of what the seed has drawn. */
   readonly plan: string;
   readonly marks: readonly string[];
+  /** For each workload, whether its checker reached a verdict. A short history may hold nothing to judge. */
+  readonly judged: Readonly<Record<string, boolean>>;
   /** Why the run has failed, or null if it has passed. */
   readonly failure: string | null;
 }

@@ -18,6 +18,8 @@ export class Operator {
   leader: string | null = null;
   /** The one member whose disk may be damaged. */
   damaged: string | null = null;
+  /** The member in whose store a bit has flipped. */
+  flipped: string | null = null;
   /** The member whose log is damaged or gone. */
   lost: string | null = null;
   readonly mayRunOutOfSpace = new Set<string>();
@@ -44,7 +46,7 @@ export class Operator {
     if (text.startsWith("fatal") && !this.#isExcused(source, text))
       world.fail(new Error(`${source}: ${text}`));
     // Healing would otherwise hide every bug that corrupts a store.
-    if (text.includes("its store is damaged") && source !== this.damaged)
+    if (text.includes("its store is damaged") && source !== this.flipped)
       world.fail(new Error(`${source} has damaged its own store: ${text}`));
     if (source === this.lost && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
@@ -135,7 +137,7 @@ export class Operator {
 
   #isExcused(name: string, text: string): boolean {
     // A node exits if a received store is damaged before it is installed. The next start heals that store.
-    if (name === this.damaged && /StoreCorruptError[^]*exchange/.test(text)) return true;
+    if (name === this.flipped && /StoreCorruptError[^]*exchange/.test(text)) return true;
     return this.mayRunOutOfSpace.has(name) && /ENOSPC|No space left/i.test(text);
   }
 

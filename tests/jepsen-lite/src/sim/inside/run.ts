@@ -53,15 +53,19 @@ export async function runSeed(
     world.at(world.nowMs + 1_000, watchOver);
   };
   watchOver();
+  const judged: Record<string, boolean> = {};
   let operations = 0;
   let failure: string | null = null;
   try {
     await world.run(cluster.driver, async () => {
       const load = new SimulatedLoad(cluster, random.fork());
       const isAlone = plan.workloads.length === 1;
-      await play({ cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs }, plan, operator).finally(
-        () => (operations = load.spans.length),
-      );
+      await play(
+        { cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs },
+        plan,
+        operator,
+        judged,
+      ).finally(() => (operations = load.spans.length));
       load.checkDeadlines();
     });
   } catch (error) {
@@ -76,11 +80,17 @@ export async function runSeed(
     operations,
     plan: describe(plan),
     marks: [...marks.keys()],
+    judged,
     failure,
   };
 }
 
-async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void> {
+async function play(
+  stage: Stage,
+  plan: Plan,
+  operator: Operator,
+  judged: Record<string, boolean>,
+): Promise<void> {
   const { cluster, load, random } = stage;
   await cluster.start();
   const client = await load.client();
@@ -115,6 +125,7 @@ async function play(stage: Stage, plan: Plan, operator: Operator): Promise<void>
   for (const workload of plan.workloads) {
     const { explanation, ok, summary } = workload.judge(load.historyOf(workload.name));
     cluster.world.tell("verdict", `${workload.name}: ${summary}`);
+    judged[workload.name] = ok === true;
     if (ok === false && !explanation.includes("nothing to judge"))
       throw new Error(`${workload.name} is broken: ${explanation}`);
   }

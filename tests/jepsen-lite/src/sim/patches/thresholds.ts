@@ -43,6 +43,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["etcd/src/watch/watch-stream.ts", "SPLIT_EVENTS_MAX", 1, 4],
   ["etcd/src/watch/watch-stream.ts", "HISTORY_EVENTS", 1, 8],
   ["node/src/group/snapshot/transfer.ts", "WINDOW_CHUNKS", 1, 2],
+  ["node/src/group/snapshot/receiver.ts", "FETCH_AGAIN_MS", 20, 100],
   ["node/src/group/snapshot/receiver.ts", "HURRY_MS", 100],
   ["node/src/group/snapshot/receiver.ts", "ROOM_AGAIN_MS", 1_000],
   ["node/src/group/healing/healing.ts", "REMIND_MS", 1_000],

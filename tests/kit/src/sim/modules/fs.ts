@@ -112,11 +112,17 @@ export function writev(fd: number, buffers: readonly Buffer[], position: number,
   const descriptor = descriptorIn(owner, fd);
   if ((descriptor.flags & constants.O_DSYNC) === 0)
     return inBackground(() => disk.write(descriptor, buffers, position), done);
+  // Only the write-ahead log uses O_DSYNC.
+  const unlessHeld = (isSync: boolean, act: () => void): void => {
+    const start = (): void => disk.later(owner, isSync ? "sync" : "operation", act);
+    if (disk.heldLogWrites === null || disk.holdsOnlySyncs !== isSync) start();
+    else disk.heldLogWrites.push(start);
+  };
   const write = (): void => {
     try {
       const written = disk.write(descriptor, buffers, position);
       const { version } = descriptor.inode;
-      disk.later(owner, "sync", () => {
+      unlessHeld(true, () => {
         descriptor.inode.sync(version);
         owner.post(() => done(null, written));
       });
@@ -124,8 +130,5 @@ export function writev(fd: number, buffers: readonly Buffer[], position: number,
       owner.post(() => done(error as Error, 0));
     }
   };
-  const start = (): void => disk.later(owner, "operation", write);
-  // Only the write-ahead log uses O_DSYNC.
-  if (disk.heldLogWrites === null) start();
-  else disk.heldLogWrites.push(start);
+  unlessHeld(false, write);
 }

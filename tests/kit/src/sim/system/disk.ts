@@ -29,6 +29,8 @@ export class Disk {
   stalledUntilMs = 0;
   /** While this is not null, writes to the write-ahead log wait here instead of starting. */
   heldLogWrites: (() => void)[] | null = null;
+  /** If true, a held write reaches the page cache, and only its sync waits. */
+  holdsOnlySyncs = false;
   /** Is called when an asynchronous sync begins. */
   onSync: () => void = () => undefined;
   readonly #world: World;

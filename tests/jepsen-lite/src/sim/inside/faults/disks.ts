@@ -65,6 +65,7 @@ export const flip: Fault = {
     const isDown = random.chance(0.5);
     if (isDown) cluster.kill(name);
     const place = flipBit(scene, cluster.machine(name));
+    if (place !== null) operator.flipped = name;
     tell(scene, `${isDown ? `${name} is killed, and ` : ""}a bit flips in ${place ?? "no file"} of ${name}`);
     await last(scene);
     if (isDown) operator.revive(name);
