@@ -105,12 +105,14 @@ async function play(
   await pause(plan.faultsMs, { signal: load.signal }).catch(() => undefined);
   if (load.failure !== null) throw load.failure;
   over.abort();
-  const calm = Promise.all(nemeses).then(() => {
+  const endFaults = async (): Promise<void> => {
+    await Promise.all(nemeses);
     cluster.world.tell("fault", "the faults are over");
     cluster.world.network.slowPacketChance = 0;
     for (const machine of cluster.machines.values()) calmMachine(machine);
     for (const name of cluster.names) operator.revive(name);
-  });
+  };
+  const calm = endFaults();
   await Promise.race([calm, pause(CHANGE_UNDER_LOAD_MS)]);
 
   load.countFromNow();
