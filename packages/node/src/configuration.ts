@@ -1,8 +1,8 @@
 /** Exports a node's settings and their parsers. This module loads twenty times faster than the whole node. */
 export { exitCodeOf } from "./base/errors.js";
-export type { Knob } from "./settings/knob.js";
-export { KNOBS } from "./settings/knobs.js";
-export type { KnobName, KnobValues } from "./settings/knobs.js";
+export type { Knob } from "./settings/knobs/knob.js";
+export { KNOBS } from "./settings/knobs/knobs.js";
+export type { KnobName, KnobValues } from "./settings/knobs/knobs.js";
 export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./settings/options.js";
 export type { GivenNodeOptions as NodeOptions } from "./settings/given-options.js";
 export type { InitialMember, NodeOptions as ResolvedNodeOptions } from "./settings/options.js";

@@ -13,7 +13,7 @@ import type { Leadership } from "./leadership.js";
 import { leasesOf } from "./members/leases.js";
 import type { Members } from "./members/members.js";
 import { monotonicMicros } from "./monotonic-clock.js";
-import type { PendingReads, ReadRequest } from "./pending-reads.js";
+import type { PendingReads, ReadRequest } from "./reads/pending-reads.js";
 import { idleTicksOf } from "./raft-options.js";
 import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";

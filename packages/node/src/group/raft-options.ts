@@ -1,7 +1,7 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { RaftOptions, RaftRestart, RaftStatus } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
-import { KNOBS } from "../settings/knobs.js";
+import { KNOBS } from "../settings/knobs/knobs.js";
 import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 

@@ -1,7 +1,7 @@
 import { fstatSync, writeSync } from "node:fs";
 import { performance } from "@raftkv/protocol/timers";
-import { KNOBS } from "../settings/knobs.js";
-import type { KnobValues } from "../settings/knobs.js";
+import { KNOBS } from "../settings/knobs/knobs.js";
+import type { KnobValues } from "../settings/knobs/knobs.js";
 import { LineOutput } from "./line-output.js";
 import type { WriteNow } from "./line-output.js";
 

@@ -9,7 +9,7 @@ import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import { checkDataDirectory } from "../data-dir/identity.js";
-import { KNOBS } from "../settings/knobs.js";
+import { KNOBS } from "../settings/knobs/knobs.js";
 import { readNodeOptions } from "../settings/options.js";
 import type { NodeOptions } from "../settings/options.js";
 import { readQuarantine } from "../data-dir/quarantine.js";

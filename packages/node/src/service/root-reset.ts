@@ -12,7 +12,7 @@ import { demandOwner } from "../offline/force-new-cluster.js";
 import { WriteCall } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";
-import { AUTH_KNOBS } from "../settings/auth-knobs.js";
+import { AUTH_KNOBS } from "../settings/knobs/auth-knobs.js";
 import { validatePassword } from "../auth/changes.js";
 import { hashWith, newSecret, newSetting } from "../auth/passwords/scrypt.js";
 

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
 import { filePath } from "./given-path.js";
-import { KNOBS } from "./knobs.js";
+import { KNOBS } from "./knobs/knobs.js";
 import { SETTINGS } from "./setting-table.js";
 import { ConfigurationError, flagOf, keyOf } from "./settings.js";
 import type { Given } from "./settings.js";

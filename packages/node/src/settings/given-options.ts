@@ -1,11 +1,11 @@
-import type { AUTH_KNOBS } from "./auth-knobs.js";
-import type { ETCD_KNOBS } from "./etcd-knobs.js";
-import type { HTTP2_KNOBS } from "./http2-knobs.js";
-import { KNOBS } from "./knobs.js";
-import type { KnobName, KnobValues } from "./knobs.js";
+import type { AUTH_KNOBS } from "./knobs/auth-knobs.js";
+import type { ETCD_KNOBS } from "./knobs/etcd-knobs.js";
+import type { HTTP2_KNOBS } from "./knobs/http2-knobs.js";
+import { KNOBS } from "./knobs/knobs.js";
+import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
 import type { NodeOptions } from "./options.js";
-import type { STREAM_KNOBS } from "./stream-knobs.js";
+import type { STREAM_KNOBS } from "./knobs/stream-knobs.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 
 /** The numeric settings ("knobs") that were added after raftkv 0.1.0. */

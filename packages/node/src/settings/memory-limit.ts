@@ -1,6 +1,6 @@
-import { MIB } from "./knob.js";
-import { KNOBS } from "./knobs.js";
-import type { KnobName } from "./knobs.js";
+import { MIB } from "./knobs/knob.js";
+import { KNOBS } from "./knobs/knobs.js";
+import type { KnobName } from "./knobs/knobs.js";
 
 /** The largest fraction of the process's memory limit that each cache takes by default. */
 const SHARES: Partial<Record<KnobName, number>> = {

@@ -1,5 +1,5 @@
 import { nearestName, unknownFields, warnOfFields } from "@raftkv/protocol/options";
-import { KNOBS } from "./knobs.js";
+import { KNOBS } from "./knobs/knobs.js";
 import { SETTINGS } from "./setting-table.js";
 
 export const SETTING_NAMES = ["config", ...Object.keys(SETTINGS), ...Object.keys(KNOBS)];

@@ -4,7 +4,7 @@ import type { UsersView } from "@raftkv/fsm";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting, workOf } from "../../dist/auth/passwords/scrypt.js";
 import { TokensInUse } from "../../dist/auth/tokens-in-use.js";
-import { AUTH_KNOBS } from "../../dist/settings/auth-knobs.js";
+import { AUTH_KNOBS } from "../../dist/settings/knobs/auth-knobs.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const unpadded = (some: Buffer): string => some.toString("base64").replaceAll("=", "");

@@ -3,9 +3,9 @@ import { decodeDataMessage, encodeSurveyMessage } from "@raftkv/protocol";
 import type { SurveyMessage } from "@raftkv/protocol";
 import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { Configuration, ServerId } from "raft-ts";
-import { AppliedSurvey } from "../../dist/group/applied-survey.js";
-import { PendingReads } from "../../dist/group/pending-reads.js";
-import { UnappliedEntries } from "../../dist/group/unapplied-entries.js";
+import { AppliedSurvey } from "../../dist/group/reads/applied-survey.js";
+import { PendingReads } from "../../dist/group/reads/pending-reads.js";
+import { UnappliedEntries } from "../../dist/group/reads/unapplied-entries.js";
 
 const TERM = 3;
 /** Every store stands here, before an entry that takes long. */

@@ -3,9 +3,9 @@ import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
 import type { Command, Op as TxnOp } from "@raftkv/fsm";
 import { prefixRange } from "@raftkv/protocol";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
-import { PendingReads } from "../../dist/group/pending-reads.js";
-import { UnappliedEntries } from "../../dist/group/unapplied-entries.js";
-import type { ReadSubject } from "../../dist/group/unapplied-entries.js";
+import { PendingReads } from "../../dist/group/reads/pending-reads.js";
+import { UnappliedEntries } from "../../dist/group/reads/unapplied-entries.js";
+import type { ReadSubject } from "../../dist/group/reads/unapplied-entries.js";
 
 const APPLIED = 10;
 const REVISION = 7;

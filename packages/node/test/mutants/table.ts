@@ -6,10 +6,10 @@ import { OUT_OF_STEP } from "./out-of-step.js";
 import { UPKEEP } from "./upkeep.js";
 
 const opening = mutantsIn("group/open-group.ts", "group/log-format");
-const reads = mutantsIn("group/pending-reads.ts", "group/pending");
-const unapplied = mutantsIn("group/unapplied-entries.ts", "group/passing-reads");
-const survey = mutantsIn("group/applied-survey.ts", "group/applied-survey");
-const surveyed = mutantsIn("group/pending-reads.ts", "group/applied-survey");
+const reads = mutantsIn("group/reads/pending-reads.ts", "group/pending");
+const unapplied = mutantsIn("group/reads/unapplied-entries.ts", "group/passing-reads");
+const survey = mutantsIn("group/reads/applied-survey.ts", "group/applied-survey");
+const surveyed = mutantsIn("group/reads/pending-reads.ts", "group/applied-survey");
 const writes = mutantsIn("group/writes/pending-writes.ts", "group/pending");
 const compaction = mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut");
 const bodies = mutantsIn("group/writes/entry-bodies.ts", "group/writes/entry-bodies");

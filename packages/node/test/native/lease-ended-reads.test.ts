@@ -5,7 +5,7 @@ import { FutureRevisionError } from "@raftkv/store";
 import type { Requester } from "../../dist/native/requester.js";
 import { readsOver } from "../support/reads-over.js";
 import type { ReadOperation, Reads } from "../../dist/native/reads/reads.js";
-import type { ReadPermit, ReadRequest } from "../../dist/group/pending-reads.js";
+import type { ReadPermit, ReadRequest } from "../../dist/group/reads/pending-reads.js";
 
 const HEAD = { requestId: 7, deadlineMs: 0 };
 const KEY = Buffer.from("k");

@@ -26,7 +26,7 @@ import { answerQuery } from "../../auth/queries.js";
 import { notLeader } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ServingData } from "../../group/serving.js";
-import type { ReadSubject } from "../../group/unapplied-entries.js";
+import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
 import { TOO_LATE } from "../../service/reads/read-path.js";
 import type { ReadContext, PathRead, ReadPath } from "../../service/reads/read-path.js";
 import { leaseNotFound } from "../../service/refusals.js";

@@ -2,8 +2,8 @@
 import { InvariantViolation } from "raft-ts";
 import type { ReadNeed } from "../../auth/authorize.js";
 import type { RequestRefusal } from "../../base/refusals.js";
-import { LASTING_PERMIT } from "../../group/pending-reads.js";
-import type { ReadPermit } from "../../group/pending-reads.js";
+import { LASTING_PERMIT } from "../../group/reads/pending-reads.js";
+import type { ReadPermit } from "../../group/reads/pending-reads.js";
 import type { ServingData } from "../../group/serving.js";
 import type { ReadContext } from "./read-path.js";
 

@@ -216,12 +216,12 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/node", "group/applied-survey.js"),
+          url: at("@raftkv/node", "group/reads/applied-survey.js"),
           original: " || answer.index > applied.index",
           replacement: "",
         },
         {
-          url: at("@raftkv/node", "group/applied-survey.js"),
+          url: at("@raftkv/node", "group/reads/applied-survey.js"),
           original: "others.some(wouldFail)",
           replacement: "false",
         },

@@ -1,8 +1,8 @@
 import type { Mark } from "./mark.js";
 
-const PENDING = "node/src/group/pending-reads.ts";
-const UNAPPLIED = "node/src/group/unapplied-entries.ts";
-const SURVEY = "node/src/group/applied-survey.ts";
+const PENDING = "node/src/group/reads/pending-reads.ts";
+const UNAPPLIED = "node/src/group/reads/unapplied-entries.ts";
+const SURVEY = "node/src/group/reads/applied-survey.ts";
 
 /** Several marks at one statement are told apart by their conditions. */
 function marksAt(file: string, before: string, conditions: Readonly<Record<string, string>>): Mark[] {

@@ -1,9 +1,9 @@
 import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const PENDING = "node/src/group/pending-reads.ts";
-const UNAPPLIED = "node/src/group/unapplied-entries.ts";
-const SURVEY = "node/src/group/applied-survey.ts";
+const PENDING = "node/src/group/reads/pending-reads.ts";
+const UNAPPLIED = "node/src/group/reads/unapplied-entries.ts";
+const SURVEY = "node/src/group/reads/applied-survey.ts";
 const READ_INDEX = "raft/src/core/read-index.ts";
 
 export const READ_MUTANTS: readonly Mutant[] = [

@@ -1,5 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
-import type { Replica } from "./replica/replica.js";
+import type { Replica } from "../replica/replica.js";
 
 /** A client that has read within this time is likely to read again. */
 const READERS_MS = 1_000;

@@ -3,7 +3,7 @@ import type { SurveyMessage, SurveyResponse } from "@raftkv/protocol";
 import type { Applied } from "@raftkv/store";
 import { logIndex } from "raft-ts";
 import type { GroupId, LogIndex, RaftStatus, ReadGrant, ServerId } from "raft-ts";
-import { dataMembers } from "./replica/hash-reports.js";
+import { dataMembers } from "../replica/hash-reports.js";
 
 /** The id of the read that this class requests itself. Client reads are numbered from 1. */
 const OWN_READ_ID = 0;
