@@ -8,6 +8,8 @@ import { judgement, lookAtAll } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
 
 const NAME = "calendar";
+/** A record is stamped and trimmed by the cluster's time, which is exact only to within a second (F11). A key is not. */
+const CLOCK_TOLERANCE_MS = 1_000;
 /** Short-lived items expire during the run. Long-lived ones outlast the run, but not a clock jump of a year. */
 const SHORT_MS = 3_000;
 const LONG_MS = 2 * 86_400_000;
@@ -96,7 +98,8 @@ function process(
   load.loop(random, 200, async () => {
     const key = `${NAME}/${kind}/${(count += 1)}`;
     const lifeMs = random.chance(0.8) ? SHORT_MS : LONG_MS;
-    await load.ask(NAME, own, { op: "grant", key, ttlMs: lifeMs, callMs: load.nowMs() }, async () => {
+    const ttlMs = kind === "record" ? lifeMs - CLOCK_TOLERANCE_MS : lifeMs;
+    await load.ask(NAME, own, { op: "grant", key, ttlMs, callMs: load.nowMs() }, async () => {
       made.set(key, { lifeMs, isThere: await make(client, key, lifeMs) });
       names.push(key);
       return { returnMs: load.nowMs() };
