@@ -46,7 +46,7 @@ export class Operator {
     if (text.startsWith("fatal") && !this.#isExcused(source, text))
       world.fail(new Error(`${source}: ${text}`));
     // Healing would otherwise hide every bug that corrupts a store.
-    if (text.includes("its store is damaged") && source !== this.flipped)
+    if (text.startsWith("error: this node has stopped serving") && source !== this.flipped)
       world.fail(new Error(`${source} has damaged its own store: ${text}`));
     if (source === this.lost && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
