@@ -89,9 +89,15 @@ export class ModelTxn {
     if (op.countOnly) return { kind: "get", entries: [], more: false, count };
     const sign = op.order === "descending" ? -1 : 1;
     found.sort((a, b) => sign * difference(a, b, sortBy) || Buffer.compare(a.key, b.key));
-    const shown = found
-      .slice(0, op.limit === 0 ? found.length : op.limit)
-      .map((entry) => (op.keysOnly ? { ...entry, value: Buffer.alloc(0) } : entry));
+    const selected = found.slice(0, op.limit === 0 ? found.length : op.limit);
+    // A sort by value holds the values in memory, so they count toward the limit even if the answer leaves them out.
+    const { answerBytesMax } = this.#world.settings;
+    const heldBytes =
+      looksBesideWrite && revision === 0
+        ? all.reduce((sum, { value }) => sum + value.length, 0)
+        : bytesOf(selected);
+    if (sortBy === "value" && heldBytes > answerBytesMax) refuse("TOO_LARGE", { answerBytesMax });
+    const shown = selected.map((entry) => (op.keysOnly ? { ...entry, value: Buffer.alloc(0) } : entry));
     this.#answer(shown);
     const more = shown.length < found.length;
     return { kind: "get", entries: shown, more, count: more && !countAll && sortBy === "key" ? null : count };
