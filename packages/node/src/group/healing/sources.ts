@@ -4,6 +4,8 @@ import type { ServerId } from "raft-ts";
 const ANSWER_MS = 2_000;
 /** The shortest time between requests, so that repeated refusals do not cause a busy loop. */
 const PAUSE_MS = 200;
+/** The idle timeout grows to at most this multiple of its setting. */
+const IDLE_FACTOR_MAX = 64;
 
 export interface SourcesOptions {
   /** Returns the other members with data, in a stable order. */
@@ -20,6 +22,8 @@ export class Sources {
   #current: ServerId | null = null;
   #askedMs = -Infinity;
   #givenUpAtMs = 0;
+  #hasStarted = false;
+  #idleFactor = 1;
 
   constructor(options: SourcesOptions) {
     this.#options = options;
@@ -29,6 +33,11 @@ export class Sources {
   next(nowMs: number): ServerId | null {
     if (nowMs - this.#askedMs < PAUSE_MS) return null;
     if (this.#current !== null && nowMs < this.#givenUpAtMs) return null;
+    // A sender with a low bandwidth limit can pause between two chunks for longer than the idle timeout. Every other
+    // sender would pause too, so the timeout doubles until a stream gets through.
+    if (this.#current !== null && this.#hasStarted)
+      this.#idleFactor = Math.min(2 * this.#idleFactor, IDLE_FACTOR_MAX);
+    this.#hasStarted = false;
     const members = this.#options.members();
     if (members.every((member) => this.#tried.has(member))) this.#tried.clear();
     const left = members.filter((member) => !this.#tried.has(member));
@@ -41,7 +50,9 @@ export class Sources {
   }
 
   heard(from: ServerId, nowMs: number): void {
-    if (from === this.#current) this.#givenUpAtMs = nowMs + this.#options.idleMs;
+    if (from !== this.#current) return;
+    this.#hasStarted = true;
+    this.#givenUpAtMs = nowMs + this.#idleFactor * this.#options.idleMs;
   }
 
   /** Gives up on `from`, which has refused or disconnected. */
@@ -52,5 +63,6 @@ export class Sources {
   reset(): void {
     this.#tried.clear();
     this.#current = null;
+    this.#idleFactor = 1;
   }
 }

@@ -1,0 +1,34 @@
+import { expect } from "chai";
+import { serverId } from "raft-ts";
+import { Sources } from "../../../dist/group/healing/sources.js";
+
+const [FIRST, SECOND] = [serverId("a".repeat(16)), serverId("b".repeat(16))];
+const IDLE_MS = 1_000;
+
+const newSources = (): Sources =>
+  new Sources({ members: () => [FIRST, SECOND], leader: () => FIRST, idleMs: IDLE_MS });
+
+describe("the members that a damaged store asks for a snapshot (R26)", () => {
+  it("get twice the time after a stream has stalled, so that a slow one gets through", () => {
+    const sources = newSources();
+    expect(sources.next(0)).to.equal(FIRST);
+    sources.heard(FIRST, 0);
+    expect([sources.next(999), sources.next(1_000)]).to.deep.equal([null, SECOND]);
+    sources.heard(SECOND, 1_000);
+    expect([sources.next(2_999), sources.next(3_000)]).to.deep.equal([null, FIRST]);
+    sources.reset();
+    expect(sources.next(4_000)).to.equal(FIRST);
+    sources.heard(FIRST, 4_000);
+    expect(sources.next(5_000), "the next healing starts with the setting").to.equal(SECOND);
+  });
+
+  it("get no more time because one of them is down or refuses", () => {
+    const sources = newSources();
+    expect([sources.next(0), sources.next(2_000)]).to.deep.equal([FIRST, SECOND]);
+    sources.heard(SECOND, 2_000);
+    sources.lost(SECOND);
+    expect(sources.next(2_500)).to.equal(FIRST);
+    sources.heard(FIRST, 2_500);
+    expect(sources.next(3_500)).to.equal(SECOND);
+  });
+});
