@@ -86,17 +86,13 @@ export class ModelTxn {
     const all = (revision === 0 ? this.#keys : this.#world.keysAt(revision)).in(op.range);
     const found = all.filter((entry) => isWithin(op, entry));
     const count = countAll ? all.length : found.length;
+    const sortsInView = looksBesideWrite && revision === 0;
+    if (sortBy === "value" && sortsInView) this.#hold(all.reduce((sum, { value }) => sum + value.length, 0));
     if (op.countOnly) return { kind: "get", entries: [], more: false, count };
     const sign = op.order === "descending" ? -1 : 1;
     found.sort((a, b) => sign * difference(a, b, sortBy) || Buffer.compare(a.key, b.key));
     const selected = found.slice(0, op.limit === 0 ? found.length : op.limit);
-    // A sort by value holds the values in memory, so they count toward the limit even if the answer leaves them out.
-    const { answerBytesMax } = this.#world.settings;
-    const heldBytes =
-      looksBesideWrite && revision === 0
-        ? all.reduce((sum, { value }) => sum + value.length, 0)
-        : bytesOf(selected);
-    if (sortBy === "value" && heldBytes > answerBytesMax) refuse("TOO_LARGE", { answerBytesMax });
+    if (sortBy === "value" && !sortsInView) this.#hold(bytesOf(selected));
     const shown = selected.map((entry) => (op.keysOnly ? { ...entry, value: Buffer.alloc(0) } : entry));
     this.#answer(shown);
     const more = shown.length < found.length;
@@ -108,6 +104,12 @@ export class ModelTxn {
     const { rangeDeleteKeysMax } = this.#world.settings;
     this.#looked += this.#before.in(range).length;
     if (this.#looked > rangeDeleteKeysMax) refuse("TOO_LARGE", { rangeDeleteKeysMax });
+  }
+
+  /** A sort by value holds the values in memory, so they count toward the limit even if the answer leaves them out. */
+  #hold(bytes: number): void {
+    const { answerBytesMax } = this.#world.settings;
+    if (bytes > answerBytesMax) refuse("TOO_LARGE", { answerBytesMax });
   }
 
   #answer(entries: readonly KeyValue[]): void {
