@@ -14,7 +14,7 @@ const WRONG_CODES: readonly number[] = [STATUS.invalidArgument, STATUS.internal,
 /** A client waits this much longer than the member does, so that it sees what the member does at its deadline. */
 const PATIENCE_MS = 2_000;
 
-/** What was known when a request was sent. */
+/** The moment at which a request was sent, with the facts that the clients knew by then. */
 export interface Moment {
   readonly member: string;
   readonly atMs: number;

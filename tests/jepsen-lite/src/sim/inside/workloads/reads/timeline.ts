@@ -6,7 +6,7 @@ import type { KeyValue } from "@raftkv/protocol";
 /** Maps each key to a text with all the fields of its entry. */
 export type State = ReadonlyMap<string, string>;
 
-/** What a client was told. */
+/** An answer that a client has received from a node. */
 export interface Answer {
   /** The request and its node. */
   readonly what: string;

@@ -3,7 +3,7 @@ import type { Auth, KeyValue } from "@raftkv/client";
 import { allows, canLogIn } from "./model.js";
 import type { Account, Change, Need, State } from "./model.js";
 
-/** What the oracle gives to a request while the request runs. */
+/** A running request uses its probe to report to the oracle. */
 export interface Probe {
   /** The value for the request's puts. No other request has it. */
   readonly value: string;
