@@ -4,7 +4,7 @@ export type { Knob } from "./settings/knobs/knob.js";
 export { KNOBS } from "./settings/knobs/knobs.js";
 export type { KnobName, KnobValues } from "./settings/knobs/knobs.js";
 export { MEMBERS_ALLOWED, parseMembers, parseNodeOptions } from "./settings/options.js";
-export type { GivenNodeOptions as NodeOptions } from "./settings/given-options.js";
+export type { GivenNodeOptions as NodeOptions, StartOptions } from "./settings/given-options.js";
 export type { InitialMember, NodeOptions as ResolvedNodeOptions } from "./settings/options.js";
 export { SETTINGS } from "./settings/setting-table.js";
 export type { Setting, SettingName } from "./settings/setting-table.js";

@@ -6,7 +6,7 @@ import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
-import type { GivenNodeOptions } from "./settings/given-options.js";
+import type { StartOptions } from "./settings/given-options.js";
 import { visibleLines } from "./base/visible-text.js";
 
 /** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
@@ -16,7 +16,7 @@ const STOP_MS = 20_000;
  * Runs a node until a signal stops it or it fails, and then exits the process. The exit status gives the cause.
  * @throws the errors of `startNode`.
  */
-export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}): Promise<never> {
+export async function runNode(options: StartOptions, parts: NodeParts = {}): Promise<never> {
   tuneEngine();
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
@@ -42,7 +42,7 @@ export async function runNode(options: GivenNodeOptions, parts: NodeParts = {}):
 }
 
 /** Appends recovery instructions to an error about damaged data, because a restart will not fix it. */
-function withRemedy(error: unknown, options: GivenNodeOptions): unknown {
+function withRemedy(error: unknown, options: StartOptions): unknown {
   if (!(error instanceof Error) || exitCodeOf(error) !== EXIT.damaged) return error;
   // The OLDER_COPY message has its own instructions.
   if (!("code" in error && error.code === "OLDER_COPY")) error.message += `; ${remedyFor(options)}`;

@@ -11,7 +11,7 @@ import { Timings } from "./base/timings.js";
 import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
 import { withDefaults } from "./settings/given-options.js";
-import type { GivenNodeOptions } from "./settings/given-options.js";
+import type { StartOptions } from "./settings/given-options.js";
 import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts } from "./running-node.js";
 import { tryAddresses } from "./net/try-addresses.js";
@@ -22,7 +22,7 @@ import { demandWritable } from "./data-dir/writable-directory.js";
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
-export async function startNode(given: GivenNodeOptions, parts: NodeParts = {}): Promise<Node> {
+export async function startNode(given: StartOptions, parts: NodeParts = {}): Promise<Node> {
   const options = withDefaults(given);
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);

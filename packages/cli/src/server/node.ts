@@ -1,7 +1,7 @@
 // This module is `raftkv/node`. It adds etcd's API to the protocols that a node serves.
 import { etcdApi } from "@raftkv/etcd";
 import * as plain from "@raftkv/node";
-import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptions } from "@raftkv/node";
+import type { NodeParts, RunningNode, StartOptions, TestCluster, TestClusterOptions } from "@raftkv/node";
 
 export * from "@raftkv/node";
 
@@ -11,12 +11,12 @@ function withProtocols(parts: NodeParts): NodeParts {
 }
 
 /** Runs a node as the only job of this process, until a signal or a failure stops the process. */
-export function runNode(options: NodeOptions, parts: NodeParts = {}): Promise<never> {
+export function runNode(options: StartOptions, parts: NodeParts = {}): Promise<never> {
   return plain.runNode(options, withProtocols(parts));
 }
 
 /** Starts a node in this process. Without options it is a one-node cluster for a test, in a temporary directory. */
-export function startNode(options?: NodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+export function startNode(options?: StartOptions, parts: NodeParts = {}): Promise<RunningNode> {
   return plain.startNode(options, withProtocols(parts));
 }
 

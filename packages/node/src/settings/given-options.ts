@@ -1,11 +1,13 @@
 import type { AUTH_KNOBS } from "./knobs/auth-knobs.js";
 import type { ETCD_KNOBS } from "./knobs/etcd-knobs.js";
 import type { HTTP2_KNOBS } from "./knobs/http2-knobs.js";
+import { knobAllowed, parseKnob } from "./knobs/knob.js";
 import { KNOBS } from "./knobs/knobs.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
 import type { NodeOptions } from "./options.js";
 import type { STREAM_KNOBS } from "./knobs/stream-knobs.js";
+import { ConfigurationError } from "./settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 
 /** The numeric settings ("knobs") that were added after raftkv 0.1.0. */
@@ -21,6 +23,13 @@ type LaterKnob =
 export interface GivenNodeOptions
   extends Omit<NodeOptions, LaterKnob>, Partial<Pick<KnobValues, LaterKnob>> {}
 
+/** The options of `startNode` and `runNode`. A time may also be a text with a unit, such as `"1h"`. */
+export type StartOptions = {
+  readonly [name in keyof GivenNodeOptions]:
+    | GivenNodeOptions[name]
+    | (name extends `${string}Ms` | `${string}Seconds` ? string : never);
+};
+
 /** `parseNodeOptions` turns these settings into `start` and the certificates, so a node does not read them itself. */
 const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|.+File)$/;
 const OPTION_NAMES = [
@@ -31,9 +40,22 @@ const OPTION_NAMES = [
 ];
 
 /** Fills in the defaults of missing knobs, and warns about unknown fields. */
-export function withDefaults(given: GivenNodeOptions): NodeOptions {
+export function withDefaults(given: StartOptions): NodeOptions {
   warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
-  const knobs = Object.fromEntries(names.map((name) => [name, given[name] ?? defaultOf(name)]));
+  const knobs = Object.fromEntries(
+    names.map((name) => [name, numberOf(name, given[name]) ?? defaultOf(name)]),
+  );
   return { ...given, ...(knobs as KnobValues) };
+}
+
+/** @throws {ConfigurationError} if the knob is given as a text that is malformed or out of range. */
+function numberOf(name: KnobName, given: number | string | undefined): number | undefined {
+  if (typeof given !== "string") return given;
+  const knob = KNOBS[name];
+  // A number is taken unchecked, even if it comes as a text.
+  if (!Number.isNaN(Number(given))) return Number(given);
+  const value = parseKnob(knob, given);
+  if (value === null) throw new ConfigurationError(name, given, knobAllowed(knob));
+  return value;
 }

@@ -1,6 +1,6 @@
 import { keepSocketsGoing } from "@raftkv/protocol/timers";
 import { startNode as start } from "../start-node.js";
-import type { GivenNodeOptions } from "../settings/given-options.js";
+import type { StartOptions } from "../settings/given-options.js";
 import type { NodeParts, RunningNode } from "../running-node.js";
 import { startTestCluster } from "./test-cluster.js";
 
@@ -9,7 +9,7 @@ import { startTestCluster } from "./test-cluster.js";
  * cluster in a temporary directory and waits for a leader. `close()` and `kill()` then remove that directory.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
-export async function startNode(options?: GivenNodeOptions, parts: NodeParts = {}): Promise<RunningNode> {
+export async function startNode(options?: StartOptions, parts: NodeParts = {}): Promise<RunningNode> {
   keepSocketsGoing();
   if (options !== undefined) return start(options, parts);
   const cluster = await startTestCluster({ nodes: 1 }, parts);

@@ -1,11 +1,11 @@
 import type { StreamInfo } from "@raftkv/client";
+import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import { shownBytes, textArgument } from "../../input/byte-text.js";
-import { formatLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, textOption } from "../options.js";

@@ -1,10 +1,10 @@
 import { openRecordOf } from "../../data-dir/identity.js";
 import type { MemberRecord } from "../../data-dir/identity.js";
 import { formatHostPort } from "../../settings/host-port.js";
-import type { GivenNodeOptions } from "../../settings/given-options.js";
+import type { StartOptions } from "../../settings/given-options.js";
 
 /** Returns instructions, with exact commands, for recovering from a damaged data directory that cannot heal. */
-export function remedyFor(options: GivenNodeOptions): string {
+export function remedyFor(options: StartOptions): string {
   const { advertisePeer, dataDir, name } = options;
   const members = membersOf(options);
   if (members.length === 1) {
@@ -19,7 +19,7 @@ export function remedyFor(options: GivenNodeOptions): string {
   );
 }
 
-function membersOf(options: GivenNodeOptions): readonly Pick<MemberRecord, "name" | "peer" | "witness">[] {
+function membersOf(options: StartOptions): readonly Pick<MemberRecord, "name" | "peer" | "witness">[] {
   try {
     return openRecordOf(options.dataDir).members;
   } catch {

@@ -28,7 +28,7 @@ export const ETCD_KNOBS = {
     default: 2,
     min: 1,
     max: 3_600,
-    unit: "count",
+    unit: "seconds",
     description: "shorter etcd leases are extended to this TTL",
   },
   etcdProgressMs: {

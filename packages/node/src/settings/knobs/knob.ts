@@ -1,3 +1,5 @@
+import { millisecondsOf } from "../../base/duration.js";
+
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
 export const GIB = 1024 * MIB;
@@ -8,26 +10,32 @@ export interface Knob {
   readonly default: number;
   readonly min: number;
   readonly max: number;
-  /** Bytes may be written with a unit: `64MiB`. */
-  readonly unit: "ms" | "bytes" | "count";
+  /** The unit of a bare number. Sizes and times may also be written with a unit: `64MiB`, `30s`. */
+  readonly unit: "ms" | "seconds" | "bytes" | "count";
   readonly description: string;
 }
 
-const BYTE_UNITS: Readonly<Record<string, number>> = { "": 1, b: 1, kib: KIB, mib: MIB, gib: GIB };
+const BYTE_UNITS: Readonly<Record<string, number>> = { b: 1, kib: KIB, mib: MIB, gib: GIB };
 
 export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
   if (knob.unit === "bytes") return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB`;
-  return knob.unit === "ms" ? `a whole number of milliseconds ${range}` : `a whole number ${range}`;
+  if (knob.unit === "count") return `a whole number ${range}`;
+  const unit = knob.unit === "ms" ? "milliseconds" : "seconds";
+  return `a whole number of ${unit} ${range}, or such a time in ms, s, m, h or d, as in 30s`;
 }
 
 /** Parses a knob's value. Returns null if it is malformed or out of range. */
 export function parseKnob(knob: Knob, text: string): number | null {
-  const match = /^(\d{1,15})\s*([a-z]*)$/i.exec(text.trim());
-  if (match === null) return null;
-  const [, digits = "", unit = ""] = match;
-  const factor = knob.unit === "bytes" ? BYTE_UNITS[unit.toLowerCase()] : unit === "" ? 1 : undefined;
-  if (factor === undefined) return null;
-  const value = Number(digits) * factor;
-  return value >= knob.min && value <= knob.max ? value : null;
+  const value = numberOf(knob, text.trim());
+  return Number.isInteger(value) && value >= knob.min && value <= knob.max ? value : null;
+}
+
+function numberOf(knob: Knob, text: string): number {
+  const [, digits, unit] = /^(\d{1,15})\s*([a-z]*)$/i.exec(text) ?? [];
+  if (unit === "") return Number(digits);
+  if (knob.unit === "ms") return millisecondsOf(text);
+  if (knob.unit === "seconds") return millisecondsOf(text) / 1_000;
+  const factor = knob.unit === "bytes" ? BYTE_UNITS[unit?.toLowerCase() ?? ""] : undefined;
+  return Number(digits) * (factor ?? Number.NaN);
 }

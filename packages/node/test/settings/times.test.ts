@@ -1,0 +1,31 @@
+import { expect } from "chai";
+import { ConfigurationError, KNOBS, environmentNameOf, parseNodeOptions } from "@raftkv/node";
+import type { KnobName } from "@raftkv/node";
+import { withDefaults } from "../../dist/settings/given-options.js";
+
+const BASE = { name: "n1", dataDir: "data", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
+
+describe("a setting of time", () => {
+  it("takes a unit as a flag, a variable and an option of startNode, whichever setting it is", () => {
+    const plain = parseNodeOptions(BASE, {});
+    for (const name of Object.keys(KNOBS) as KnobName[]) {
+      if (!/(?<!Per)(Ms|Seconds?)$/.test(name)) continue;
+      const text = `${plain[name]}${name.endsWith("Ms") ? "ms" : "s"}`;
+      expect(parseNodeOptions({ ...BASE, [name]: text }, {}), name).to.deep.equal(plain);
+      expect(parseNodeOptions(BASE, { [environmentNameOf(name)]: text }), name).to.deep.equal(plain);
+      expect(withDefaults({ ...plain, [name]: text }), name).to.deep.equal(plain);
+    }
+  });
+
+  it("is converted to the setting's own unit, in which a bare number is given", () => {
+    const given = { historyKeepMs: "7d", ticketTtlMs: "1h30m", etcdMinTtlSeconds: "1m", tickMs: "5" };
+    const wanted = { historyKeepMs: 604_800_000, ticketTtlMs: 5_400_000, etcdMinTtlSeconds: 60, tickMs: 5 };
+    expect(parseNodeOptions({ ...BASE, ...given }, {})).to.include(wanted);
+    expect(withDefaults({ ...parseNodeOptions(BASE, {}), ...given })).to.include(wanted);
+  });
+
+  it("is refused by startNode if it is malformed", () => {
+    const options = { ...parseNodeOptions(BASE, {}), historyKeepMs: "an hour" };
+    expect(() => withDefaults(options)).to.throw(ConfigurationError, /historyKeepMs is "an hour"/);
+  });
+});
