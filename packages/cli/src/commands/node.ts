@@ -22,7 +22,17 @@ import { flagOption, textOption } from "./options.js";
 
 /** The settings that `--help` shows, by heading. `--help-all` adds the others. */
 const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]>> = {
-  "Node and cluster:": ["config", "name", "dataDir", "init", "join", "initialCluster", "witness"],
+  "Node and cluster:": [
+    "config",
+    "name",
+    "dataDir",
+    "auto",
+    "clusterId",
+    "init",
+    "join",
+    "initialCluster",
+    "witness",
+  ],
   "Addresses:": [
     "listenClient",
     "listenPeer",

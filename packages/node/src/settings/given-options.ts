@@ -17,6 +17,7 @@ type LaterKnob =
   | "logUnreadBytes"
   | "maxHealings"
   | "maxKeptBytes"
+  | "replaceAfterMs"
   | "walSpareSegments";
 
 /** The options that a program passes. Newer knobs are optional, so that older programs still compile. */

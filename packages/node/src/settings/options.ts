@@ -10,7 +10,7 @@ import { defaultOf } from "./memory-limit.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
 import type { LogLevel, LogStyle } from "./log-levels.js";
-import { ConfigurationError, Settings, flagOf } from "./settings.js";
+import { ConfigurationError, Settings, environmentNameOf, flagOf } from "./settings.js";
 import type { Environment, RawNodeOptions } from "./settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 import { readTlsOptions } from "./tls-options.js";
@@ -30,6 +30,10 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly dataDir: string;
   /** The action to take if the data directory is empty (R25). A node whose directory has data always resumes. */
   readonly start: "init" | "join" | "resume";
+  /** Whether an empty node joins a cluster that exists, and a leader replaces members that have lost their data. */
+  readonly auto?: boolean;
+  /** The only cluster to which this node may belong. It needs `auto`, and keeps the node from forming a cluster. */
+  readonly clusterId?: string;
   readonly listenClient: HostPort;
   readonly listenPeer: HostPort;
   readonly advertiseClient: HostPort;
@@ -59,6 +63,7 @@ const NAME_ALLOWED =
 export const MEMBERS_ALLOWED =
   `NAME=HOST:PORT,… for at most ${MEMBERS_MAX} members with each name and each address once, none of them 0.0.0.0 or [::], as in n1=127.0.0.1:7501,n2=127.0.0.1:7502; ` +
   "NAME=HOST:PORT/witness for a witness, of which there are fewer than half";
+const CLUSTER_ID_ALLOWED = "32 hexadecimal digits, the clusterId that `raftkv status --json` shows";
 const WITNESS_SUFFIX = "/witness";
 /** The default `--max-value-bytes` of 0.1.0. It applies if the current default would not fit `--max-frame-bytes`. */
 const RELEASED_VALUE_BYTES = 1_048_576;
@@ -214,6 +219,33 @@ function readStart(settings: Settings): NodeOptions["start"] {
   return join ? "join" : "resume";
 }
 
+function parseClusterId(text: string): string | null {
+  const id = text.trim().replaceAll('"', "").toLowerCase();
+  return /^[0-9a-f]{32}$/.test(id) ? id : null;
+}
+
+/** Reads how the node finds its cluster. With --auto, it may form one only if it is listed and has no cluster id. */
+function readFormation(
+  settings: Settings,
+  name: string,
+): Pick<NodeOptions, "start" | "auto" | "clusterId" | "initialCluster"> {
+  const start = readStart(settings);
+  const auto = settings.isOn("auto");
+  const initialCluster = settings.parsed("initialCluster", MEMBERS_ALLOWED, parseMembers) ?? [];
+  if ((auto || start === "init") && initialCluster.length === 0)
+    throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
+  if (!auto) {
+    // The client commands read RAFTKV_CLUSTER_ID too, so a node without --auto ignores that variable.
+    const given = settings.given("clusterId");
+    if (given === null || given.setting === environmentNameOf("clusterId")) return { start, initialCluster };
+    throw new ConfigurationError(given.setting, given.text, "given together with --auto");
+  }
+  const clusterId = settings.parsed("clusterId", CLUSTER_ID_ALLOWED, parseClusterId);
+  if (clusterId !== null) return { start: "join", auto, clusterId, initialCluster };
+  const isListed = initialCluster.some((member) => member.name === name);
+  return { start: start === "resume" ? (isListed ? "init" : "join") : start, auto, initialCluster };
+}
+
 /** Checks that the member list has this node's advertised address, since the other members connect to it. */
 function checkOwnEntry(
   settings: Settings,
@@ -268,11 +300,8 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   const dataDir = readDataDir(settings);
   const tls = readTlsOptions(settings);
   const addresses = readAddresses(settings, insecure, tls);
-  const start = readStart(settings);
-  const initialCluster = settings.parsed("initialCluster", MEMBERS_ALLOWED, parseMembers) ?? [];
-  if (start === "init" && initialCluster.length === 0) {
-    throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
-  }
+  const formation = readFormation(settings, name);
+  const { initialCluster, start } = formation;
   const witness = settings.isOn("witness");
   checkWitness(settings, name, witness, initialCluster);
   if (start === "init") checkOwnEntry(settings, name, addresses.advertisePeer, initialCluster);
@@ -280,10 +309,9 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   return {
     name,
     dataDir,
-    start,
+    ...formation,
     ...addresses,
     ...tls,
-    initialCluster,
     witness,
     fsmSyncMode,
     insecure,

@@ -28,6 +28,8 @@ function onOff(description: string): Setting {
 export const SETTINGS = {
   name: text("the node's name, unique in the cluster"),
   dataDir: text("the directory for the node's log and data"),
+  auto: onOff("form, join or resume the cluster as needed, and replace members that have lost their data"),
+  clusterId: text("with --auto: never form a cluster, and join only the one with this id"),
   init: onOff("create a new cluster if the data directory is empty"),
   join: onOff("join an existing cluster if the data directory is empty"),
   initialCluster: text(

@@ -9,7 +9,14 @@ export type RawNodeOptions = {
   readonly config?: string | undefined;
 } & { readonly [name in RawTextName | RawFlagName]?: string | number | boolean | undefined };
 export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions | RawFlagName> | TlsFileName;
-export type RawFlagName = "init" | "join" | "insecure" | "witness" | "clientCertAuth" | "authWithoutPeerTls";
+export type RawFlagName =
+  | "auto"
+  | "init"
+  | "join"
+  | "insecure"
+  | "witness"
+  | "clientCertAuth"
+  | "authWithoutPeerTls";
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** An invalid setting. `setting` names the flag, variable or file location. The exit code is 2, or 69 if `mayPass`. */

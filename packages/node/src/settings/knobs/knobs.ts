@@ -210,6 +210,13 @@ export const KNOBS = {
     unit: "count",
     description: "automatic repairs of a damaged store before the node exits with 76; 0 disables",
   },
+  replaceAfterMs: {
+    default: 30_000,
+    min: 100,
+    max: 24 * HOUR_MS,
+    unit: "ms",
+    description: "with --auto: how long a member must be silent before an empty node may take its place",
+  },
   ...CLIENT_KNOBS,
   ...STREAM_KNOBS,
   ...AUTH_KNOBS,
