@@ -48,6 +48,13 @@ groups:
         annotations:
           summary: "expiry and trimming on {{ $labels.node }} have been suspended since a restore; run raftkv admin resume-expiry"
 
+      - alert: RaftkvHistoryUnlimited
+        expr: raftkv_history_alarm == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "history has no limit and is most of the store of {{ $labels.node }}; run raftkv admin history 1h"
+
       - alert: RaftkvCertificateExpires
         expr: raftkv_certificate_expiry_timestamp_seconds - time() < 7 * 24 * 3600
         for: 1h

@@ -23,7 +23,7 @@ import type { NodeServiceOptions } from "./service/node-service.js";
 import { ReadPath } from "./service/reads/read-path.js";
 import { RootReset } from "./service/root-reset.js";
 import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
-import type { Protocol } from "./service/service.js";
+import type { Protocol, Service } from "./service/service.js";
 import { Watches } from "./service/watch/watches.js";
 import { WriteAdmission } from "./service/writes/admission.js";
 import type { WriteSpace } from "./service/writes/admission.js";
@@ -65,6 +65,7 @@ export class Frontend {
   readonly admission: WriteAdmission;
   readonly watches: Watches;
   readonly forwarding: Forwarding;
+  readonly service: Service;
   readonly #frontend: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
   readonly #native: NativeListener;
@@ -139,6 +140,7 @@ export class Frontend {
       unreadBytesMax: unreadBytesMax(options),
       isCrowded: () => address.isCrowded,
     });
+    this.service = node;
     const { lendTo, protocols = [] } = frontend.parts;
     const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(node))];
     this.#protocols = [...borrowers, ...protocols.map((create) => create(node))];

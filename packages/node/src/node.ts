@@ -142,6 +142,7 @@ export class Node implements RunningNode {
         ...this.#statusSource(),
         authority: this.#authority,
         metrics: () => this.#metrics.registry,
+        service: () => this.#frontend.service,
         snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),
       onFailed: (error) => this.fail(error),

@@ -15,6 +15,7 @@ import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";
 import { listLeaseMarks } from "./read/lease-marks.js";
 import type { LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
+import { oldVersionsShare } from "./read/old-versions.js";
 import type { ResolvedOptions } from "./options.js";
 import { EMPTY_POSITION } from "./record/position.js";
 import type { Position } from "./record/position.js";
@@ -329,6 +330,12 @@ export abstract class ReadableStore {
       cachedBytes: this.cachedBytes,
       headerBytes: this.parts.latest.headerBytes,
     }));
+  }
+
+  /** Estimates the fraction of `historyBytes` that a compaction up to the current revision would free. */
+  async oldVersionsShare(): Promise<number> {
+    const revision = this.#readable(undefined);
+    return this.#reading(revision, () => oldVersionsShare(this.parts, revision));
   }
 
   async #hashAt(revision: number): Promise<string> {

@@ -14,6 +14,7 @@ import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
+import { historyCommand } from "./admin/history.js";
 import { leasesCommand } from "./admin/leases.js";
 import { resumeExpiryCommand } from "./admin/resume-expiry.js";
 import { clusterOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
@@ -170,7 +171,8 @@ async function compact(
 }
 
 export function adminCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  return resumeExpiryCommand(leasesCommand(parser, context, chosen), context, chosen)
+  for (const add of [historyCommand, leasesCommand, resumeExpiryCommand]) add(parser, context, chosen);
+  return parser
     .usage("$0 admin <command>\n\nMaintenance and disaster recovery.")
     .command(
       "checkpoint",
@@ -240,6 +242,6 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
     )
     .demandCommand(
       1,
-      "admin needs a command: checkpoint, compact, hash, leases, resume-expiry or force-new-cluster",
+      "admin needs a command: checkpoint, compact, hash, history, leases, resume-expiry or force-new-cluster",
     );
 }

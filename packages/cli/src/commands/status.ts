@@ -66,6 +66,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     hashAlarm: status?.hashAlarm ?? null,
     clockAlarm: status?.clockAlarm ?? null,
     expiryHeld: status?.expiryHeld ?? null,
+    history: status?.history ?? null,
     logFormat: status?.logFormat ?? null,
     leaderLeases: status?.leaderLeases ?? null,
     leaseRemainingMs: status?.leaseRemainingMs ?? null,
@@ -116,6 +117,9 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
           }
           if (rows.some(({ status }) => status?.expiryHeld === true))
             context.err.write("nothing expires or is trimmed until: raftkv admin resume-expiry\n");
+          // Only the leader compacts, so a follower's own limit does not matter.
+          const history = rows.find(({ status }) => status?.role === "leader")?.status?.history;
+          if (history?.alarm) context.err.write(`${history.alarm}\n`);
         }
         requireOneCluster(rows, wanted);
         if (rows.some((row) => row.reachable)) return EXIT.done;

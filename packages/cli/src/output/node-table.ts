@@ -145,6 +145,12 @@ export function requireOneCluster(rows: readonly NodeRow[], wanted: string | nul
     );
 }
 
+/** Probes only these endpoints, and briefly, for a command that any one of them can serve. */
+export function askNodes(endpoints: readonly Endpoint[], question: Question): Promise<readonly NodeRow[]> {
+  const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, WHICH_CLUSTER_MS) };
+  return Promise.all(endpoints.map(async (one) => rowOf(one, await askNode(one.address, brief))));
+}
+
 /**
  * Moves the endpoints of clusters other than `wanted` to the end, for a command that uses the first one that answers.
  * If `wanted` is null and there are several clusters, it throws MIXED_CLUSTERS.
@@ -155,10 +161,7 @@ export async function endpointsOfOneCluster(
   { login = null, timeoutMs, tls }: Question,
 ): Promise<readonly Endpoint[]> {
   if (endpoints.length === 1) return endpoints;
-  const question = { timeoutMs: Math.min(timeoutMs, WHICH_CLUSTER_MS), tls: tls ?? null, login };
-  const rows = await Promise.all(
-    endpoints.map(async (one) => rowOf(one, await askNode(one.address, question))),
-  );
+  const rows = await askNodes(endpoints, { timeoutMs, tls: tls ?? null, login });
   if (wanted === null) {
     requireOneCluster(rows);
     return endpoints;

@@ -34,6 +34,7 @@ const COMMANDS = [
   "admin checkpoint",
   "admin compact",
   "admin hash",
+  "admin history",
   "admin leases",
   "wal verify",
   "wal dump",

@@ -107,6 +107,11 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       state.calendar.lapse(state.logTimeMs, batch.revision);
       if (command.originMs !== 0) state.calendar.agree(command.originMs);
       return { kind: "upkeep", deleted: 0 };
+    case "historyLimit": {
+      const { historyKeepMs: _replaced, ...others } = state.settings;
+      state.settings = command.keepMs === null ? others : { ...others, historyKeepMs: command.keepMs };
+      return { kind: "upkeep", deleted: 0 };
+    }
     case "expiryResume":
       state.calendar.isHeld = false;
       return { kind: "upkeep", deleted: 0 };

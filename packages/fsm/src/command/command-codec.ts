@@ -48,6 +48,7 @@ export const KINDS = [
   "authChange",
   "calendar",
   "expiryResume",
+  "historyLimit",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
@@ -272,6 +273,9 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "calendar":
       writer.varint(command.originMs);
       return;
+    case "historyLimit":
+      writer.varint(command.keepMs === null ? 0 : command.keepMs + 1);
+      return;
     case "expiryResume":
     case "sessionKeepAlive":
     case "sessionClose":
@@ -335,6 +339,10 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, start: reader.blob() };
     case "calendar":
       return { kind, originMs: reader.varint() };
+    case "historyLimit": {
+      const stored = reader.varint();
+      return { kind, keepMs: stored === 0 ? null : stored - 1 };
+    }
     case "expiryResume":
     case "sessionKeepAlive":
     case "sessionClose":

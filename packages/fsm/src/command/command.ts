@@ -56,6 +56,8 @@ export type Command =
   | { readonly kind: "calendar"; readonly originMs: number }
   /** Resumes expiry and stream trimming, which restoring a backup can suspend. */
   | { readonly kind: "expiryResume" }
+  /** Sets how long the cluster keeps its history. 0 means forever, and null leaves the limit to each leader. */
+  | { readonly kind: "historyLimit"; readonly keepMs: number | null }
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 

@@ -15,7 +15,7 @@ import { NewerFormatError } from "../errors.js";
  * - 5: kind 15 (`hashPart`).
  * - 6: kinds 16 to 23, setting 12, a user in the envelope, extra fields in puts, deletes, gets and grants, reserved
  *   stream keys, and the state pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
- * - 7: kinds 24 and 25, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
+ * - 7: kinds 24 to 26, setting 13, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
  */
 export const LOG_FORMAT = 7;
 /** Adds the wall-clock time agreed by the voters to the log. */
@@ -50,6 +50,7 @@ export function formatOf(command: Command): number {
       return STREAMS_FORMAT;
     case "calendar":
     case "expiryResume":
+    case "historyLimit":
       return CALENDAR_FORMAT;
     case "hashCheck":
       return 2;
@@ -60,6 +61,7 @@ export function formatOf(command: Command): number {
       return Math.max(
         command.settings.logFormat ?? LOG_FORMAT_BASE,
         command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
+        command.settings.historyKeepMs === undefined ? LOG_FORMAT_BASE : CALENDAR_FORMAT,
       );
     default:
       return LOG_FORMAT_BASE;

@@ -80,6 +80,7 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "alarm":
     case "calendar":
     case "expiryResume":
+    case "historyLimit":
     case "authChange":
       return;
   }

@@ -34,6 +34,8 @@ export interface Settings {
   readonly logFormat: number;
   /** Added in log format 6. `DEFAULT_STREAMS_MAX` applies until a leader sets a value. */
   readonly streamsMax?: number;
+  /** Added in log format 7, and changed only by `historyLimit`. It overrides the leader's own limit. 0 means forever. */
+  readonly historyKeepMs?: number;
 }
 
 export const DEFAULT_STREAMS_MAX = 100_000;
@@ -66,6 +68,7 @@ const NAMES = [
   "allResultsMax",
   "logFormat",
   "streamsMax",
+  "historyKeepMs",
 ] as const satisfies readonly (keyof Settings)[];
 
 export const SETTING_NAMES: readonly (keyof Settings)[] = NAMES;

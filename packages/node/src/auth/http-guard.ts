@@ -43,7 +43,19 @@ export function httpSnapshotRefusal(
   return snapshotRefusal(authority, () => loginOf(request, authority, performance.now() + requestTimeoutMs));
 }
 
+/** Returns the login under which a request's write is proposed, so that every replica authorizes the write too (A2). */
+export async function httpLogin(
+  request: IncomingMessage,
+  authority: Authority,
+  { requestTimeoutMs }: NodeOptions,
+): Promise<Login | RequestRefusal> {
+  if (!authority.enabled) return authority.ofSocket(request.socket);
+  return loginOf(request, authority, performance.now() + requestTimeoutMs);
+}
+
 export function httpStatusOf({ code }: RequestRefusal): number {
+  if (code === "INVALID_ARGUMENT") return 400;
+  if (code === "NOT_UPGRADED") return 409;
   if (code === "UNAUTHENTICATED" || code === "LOGIN_FAILED") return 401;
   return code === "PERMISSION_DENIED" ? 403 : 503;
 }

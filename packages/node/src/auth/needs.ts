@@ -140,6 +140,7 @@ export const NEEDS: {
     "/v1/status?hash=true": "root",
     "/v1/snapshot": "root",
     "/v1/admin/checkpoint": "root",
+    "/v1/admin/history": "root",
     "/v1/admin/resume-expiry": "root",
   },
 };

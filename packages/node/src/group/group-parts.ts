@@ -36,6 +36,7 @@ import type { Replica } from "./replica/replica.js";
 import { SnapshotTasks } from "./replica/snapshot-tasks.js";
 import { WitnessApplier } from "./replica/witness-applier.js";
 import { LeaderCalendar } from "./time/leader-calendar.js";
+import { HistoryMonitor } from "./upkeep/history-monitor.js";
 import { ArrivingWrites } from "./writes/arriving-writes.js";
 import { EntryBodies } from "./writes/entry-bodies.js";
 import type { LogProposal } from "./writes/log-proposal.js";
@@ -73,6 +74,7 @@ export interface GroupParts {
   readonly leadership: Leadership;
   readonly duties: LeaderDuties;
   readonly time: LeaderCalendar;
+  readonly history: HistoryMonitor;
   readonly members: Members;
   readonly arriving: ArrivingWrites;
   readonly bodies: EntryBodies;
@@ -162,13 +164,20 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     monotonicMs: () => performance.now(),
     uptimeMs: () => 1000 * uptime(),
   });
+  const history = new HistoryMonitor({
+    machine,
+    store: () => replica?.store ?? null,
+    keepMs: options.historyKeepMs,
+    logger,
+    onFailed,
+  });
   const duties = new LeaderDuties({
     machine,
     settings: replicatedSettings(options),
     formatOfAll: ofAll,
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
     time,
-    historyKeepMs: options.historyKeepMs,
+    historyKeepMs: () => history.keepMs,
     floor: () => replica?.store?.compactionFloor ?? Infinity,
     nowMs: () => performance.now(),
   });
@@ -188,6 +197,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     leadership,
     duties,
     time,
+    history,
     members,
     arriving,
     bodies,

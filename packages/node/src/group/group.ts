@@ -18,6 +18,7 @@ import { idleTicksOf } from "./raft-options.js";
 import type { Pace } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import type { LeaderCalendar } from "./time/leader-calendar.js";
+import type { HistoryMonitor } from "./upkeep/history-monitor.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 import { STOPPING, notLeader } from "../base/refusals.js";
 
@@ -29,6 +30,7 @@ import { STOPPING, notLeader } from "../base/refusals.js";
 export class Group {
   readonly members: Members;
   readonly time: LeaderCalendar;
+  readonly history: HistoryMonitor;
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
   readonly healing: Healing | null;
@@ -54,6 +56,7 @@ export class Group {
     });
     this.members = this.#parts.members;
     this.time = this.#parts.time;
+    this.history = this.#parts.history;
     this.data = this.#parts.data;
     this.healing = this.#parts.healing;
   }
@@ -239,6 +242,7 @@ export class Group {
     this.healing?.tick(nowMs);
     this.members.tick(nowMs);
     this.time.tick(nowMs);
+    this.history.tick(nowMs);
     this.#parts.writes.tick(nowMs);
     this.#parts.reads.tick(nowMs);
     this.#proposeOwn();

@@ -56,8 +56,8 @@ export interface LeaderDutiesOptions {
   /** Returns the first key of the next hash check if one is due, otherwise null. */
   readonly hashCheckDue: (nowMs: number) => Uint8Array | null;
   readonly time: LeaderCalendar;
-  /** How long old revisions are kept. With 0 they are kept until a client compacts them. */
-  readonly historyKeepMs: number;
+  /** Returns how long old revisions are kept. With 0 they are kept until a client compacts them. */
+  readonly historyKeepMs: () => number;
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -86,8 +86,8 @@ export class LeaderDuties {
   /** Whether `#proposed` raises the log format. */
   #raises = false;
   #upkeep: Upkeep | null = null;
-  /** No compaction is proposed before this log time. */
-  #compactAtMs = 0;
+  /** The log time at which this leader last proposed a compaction. */
+  #compactedAtMs = -Infinity;
 
   constructor(options: LeaderDutiesOptions) {
     this.#options = options;
@@ -134,7 +134,7 @@ export class LeaderDuties {
     this.#opening = null;
     this.#elected = false;
     this.#upkeep = null;
-    this.#compactAtMs = 0;
+    this.#compactedAtMs = -Infinity;
     this.#proposed = null;
     this.#raises = false;
   }
@@ -206,13 +206,14 @@ export class LeaderDuties {
 
   /** Returns the revision to compact to, as in etcd's periodic compaction, or null if no compaction is due. */
   #compactionDue(machine: StateMachine): number | null {
-    const { floor, historyKeepMs } = this.#options;
+    const historyKeepMs = this.#options.historyKeepMs();
     const { isHeld, skippedMs } = machine.calendar;
     const nowMs = this.stampMs();
-    if (historyKeepMs === 0 || isHeld || nowMs < this.#compactAtMs) return null;
+    const isTooSoon = nowMs < this.#compactedAtMs + historyKeepMs / COMPACTIONS_PER_KEEP;
+    if (historyKeepMs === 0 || isHeld || isTooSoon) return null;
     const revision = machine.revisionAt(nowMs + skippedMs - historyKeepMs);
-    if (revision <= floor()) return null;
-    this.#compactAtMs = nowMs + historyKeepMs / COMPACTIONS_PER_KEEP;
+    if (revision <= this.#options.floor()) return null;
+    this.#compactedAtMs = nowMs;
     return revision;
   }
 }

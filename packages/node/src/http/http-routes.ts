@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
-import { httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
+import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
 import { whyNotFormed } from "../peer/formation.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 import type { Group } from "../group/group.js";
@@ -10,12 +10,15 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
 import { codeOf, forAnybody, nodeStatus } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
+import type { Service } from "../service/service.js";
 import { VERSION } from "../base/version.js";
+import { setHistoryLimit } from "./history-route.js";
 
 const READY_MS = 1_000;
 
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
+  "/v1/admin/history": ["GET", "POST"],
   "/v1/admin/resume-expiry": ["POST"],
   "/v1/snapshot": ["GET"],
 };
@@ -23,6 +26,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 export interface HttpRoutesOptions extends StatusSource {
   readonly authority: Authority;
   readonly metrics: () => Registry;
+  readonly service: () => Service;
   /** Returns null on a witness and while the node is not serving. */
   readonly snapshots: () => GroupSnapshots | null;
 }
@@ -82,6 +86,9 @@ async function answer(
       return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, request, response);
+      return;
+    case "/v1/admin/history":
+      await history(options, request, response, url.searchParams.get("keep") ?? "");
       return;
     case "/v1/admin/resume-expiry":
       resumeExpiry(options, request, response);
@@ -157,6 +164,28 @@ async function checkpoint(
   if (index === null)
     json(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
   else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
+}
+
+/** Reports the history's limit and size as of a linearizable read. A POST first sets the cluster's limit. */
+async function history(
+  options: HttpRoutesOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+  keep: string,
+): Promise<void> {
+  if (rejectsBrowser(request, response)) return;
+  const monitor = options.serving()?.group.history;
+  let reason = failureOf(options)?.reason ?? (await unreadyReason(options));
+  if (reason === null && monitor?.status && request.method === "POST") {
+    const login = await httpLogin(request, options.authority, options.options);
+    const refusal = "code" in login ? login : await setHistoryLimit(options.service(), login, keep);
+    if (isRefused(response, refusal)) return;
+    // The leader can answer before this node has applied the new limit.
+    reason = await unreadyReason(options);
+  }
+  if (reason === null) await monitor?.measure();
+  if (reason === null && monitor?.status) json(response, 200, monitor.status);
+  else json(response, 503, { error: reason ?? "this node holds no data" });
 }
 
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */

@@ -15,7 +15,7 @@ import { registerLeaseMetrics } from "./lease-metrics.js";
 import { registerPeerMetrics } from "./peer-metrics.js";
 import type { AcceptedPeers } from "../peer/transport.js";
 import { counter, gauge } from "./read-metric.js";
-import { registerStoreMetrics } from "./store-metrics.js";
+import { registerHistoryMetrics, registerStoreMetrics } from "./store-metrics.js";
 import { registerStreamMetrics } from "./stream-metrics.js";
 import { registerTimeMetrics } from "./time-metrics.js";
 import type { Timings } from "../base/timings.js";
@@ -230,13 +230,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   gauge(registry, "raftkv_leases", "Active leases", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
   registerTimeMetrics(registry, () => serving()?.group.time ?? null);
-  const keepSeconds = (): number => source.historyKeepMs / 1000;
-  gauge(
-    registry,
-    "raftkv_history_keep_seconds",
-    "How long history is kept, or 0 if it is kept forever",
-    keepSeconds,
-  );
+  registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,

@@ -1,6 +1,7 @@
 import { StoreClosedError } from "@raftkv/store";
 import type { Store, StoreSizes } from "@raftkv/store";
 import type { Registry } from "prom-client";
+import type { HistoryMonitor } from "../group/upkeep/history-monitor.js";
 import { gauge } from "./read-metric.js";
 
 /** These gauges are all 0 on a witness, which has no store. */
@@ -46,6 +47,27 @@ export function registerStoreMetrics(registry: Registry, store: () => Store | nu
     "raftkv_store_header_bytes",
     "Bytes of latest versions without their values in memory",
     (all) => all.headerBytes,
+  );
+}
+
+export function registerHistoryMetrics(
+  registry: Registry,
+  history: () => HistoryMonitor | null,
+  ownKeepMs: number,
+): void {
+  const keepSeconds = (): number => (history()?.keepMs ?? ownKeepMs) / 1000;
+  gauge(
+    registry,
+    "raftkv_history_keep_seconds",
+    "How long history is kept, or 0 if it is kept forever",
+    keepSeconds,
+  );
+  gauge(registry, "raftkv_history_ratio", "Estimated fraction of the store that is history", () => {
+    const { bytes = 0, storeBytes = 0 } = history()?.status ?? {};
+    return storeBytes === 0 ? 0 : bytes / storeBytes;
+  });
+  gauge(registry, "raftkv_history_alarm", "1 if history has no limit and is most of the store", () =>
+    (history()?.status?.alarm ?? null) === null ? 0 : 1,
   );
 }
 

@@ -5,6 +5,7 @@ import type { Authority } from "../auth/authority.js";
 import type { Formation } from "../peer/formation.js";
 import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
+import type { HistoryStatus } from "../group/upkeep/history-monitor.js";
 import { isWitness } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../base/version.js";
@@ -46,6 +47,8 @@ export interface NodeStatus {
   readonly clockAlarm?: string | null;
   /** True after a restore, while expiry and trimming are suspended until the operator resumes them. */
   readonly expiryHeld?: boolean;
+  /** Null on a witness and before the cluster has formed. */
+  readonly history?: HistoryStatus | null;
   /** The log format in effect at the applied index. Null on a witness and before the cluster has formed. */
   readonly logFormat: number | null;
   /** The leader lease settings in this node's log, or null if leader leases are off (R19). */
@@ -122,6 +125,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     hashAlarm: checks?.alarm ?? null,
     clockAlarm: serving?.group.time.alarm ?? null,
     expiryHeld: serving?.group.time.isHeld ?? false,
+    history: serving?.group.history.status ?? null,
     logFormat: healing === null ? (serving?.data?.logFormat ?? null) : null,
     leaderLeases: leases?.settings ?? null,
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,

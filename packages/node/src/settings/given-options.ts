@@ -2,7 +2,7 @@ import type { AUTH_KNOBS } from "./knobs/auth-knobs.js";
 import type { ETCD_KNOBS } from "./knobs/etcd-knobs.js";
 import type { HTTP2_KNOBS } from "./knobs/http2-knobs.js";
 import { knobAllowed, parseKnob } from "./knobs/knob.js";
-import { KNOBS } from "./knobs/knobs.js";
+import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
 import type { NodeOptions } from "./options.js";
@@ -44,8 +44,9 @@ const OPTION_NAMES = [
 export function withDefaults(given: StartOptions): NodeOptions {
   warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
+  const defaults = given.auto === true ? AUTO_DEFAULTS : {};
   const knobs = Object.fromEntries(
-    names.map((name) => [name, numberOf(name, given[name]) ?? defaultOf(name)]),
+    names.map((name) => [name, numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name)]),
   );
   return { ...given, ...(knobs as KnobValues) };
 }

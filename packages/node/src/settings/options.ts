@@ -5,7 +5,7 @@ import { directoryPath } from "./given-path.js";
 import { HOST_PORT_ALLOWED, formatHostPort, isLoopback, isWildcard, parseHostPort } from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knobs/knob.js";
-import { KNOBS } from "./knobs/knobs.js";
+import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
 import { defaultOf } from "./memory-limit.js";
 import type { KnobName, KnobValues } from "./knobs/knobs.js";
 import { LOG_LEVELS, LOG_STYLES } from "./log-levels.js";
@@ -120,10 +120,13 @@ function readDataDir(settings: Settings): string {
 
 function readKnobs(settings: Settings): KnobValues {
   const values: Partial<Record<KnobName, number>> = {};
+  const defaults = settings.isOn("auto") ? AUTO_DEFAULTS : {};
   for (const name of Object.keys(KNOBS) as KnobName[]) {
     const knob = KNOBS[name];
     values[name] =
-      settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ?? defaultOf(name);
+      settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ??
+      defaults[name] ??
+      defaultOf(name);
   }
   const knobs = values as KnobValues;
   if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;

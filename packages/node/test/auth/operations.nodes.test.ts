@@ -37,7 +37,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   const toldBefore = new Map<string, Reply>();
   const client = (name: string): RawClient => clients.get(name) as RawClient;
   const fetchAs = async (path: string, authorization: string | null): Promise<number> => {
-    const method = path.includes("admin") ? "POST" : "GET";
+    const method = path.includes("admin") && !path.endsWith("history") ? "POST" : "GET";
     const response = await fetch(`http://${nodes.endpoint("n1")}${path}`, {
       method,
       headers: authorization === null ? {} : { authorization },

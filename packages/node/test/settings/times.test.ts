@@ -29,3 +29,17 @@ describe("a setting of time", () => {
     expect(() => withDefaults(options)).to.throw(ConfigurationError, /historyKeepMs is "an hour"/);
   });
 });
+
+describe("the limit of history", () => {
+  const auto = { ...BASE, auto: true, initialCluster: "n1=127.0.0.1:7501" };
+
+  it("is an hour by default with --auto, and none without it", () => {
+    expect(parseNodeOptions(auto, {}).historyKeepMs).to.equal(3_600_000);
+    expect(parseNodeOptions(BASE, {}).historyKeepMs).to.equal(0);
+  });
+
+  it("is lifted by 0 and by forever, also with --auto", () => {
+    for (const historyKeepMs of [0, "0", "forever"])
+      expect(withDefaults(parseNodeOptions({ ...auto, historyKeepMs }, {})).historyKeepMs).to.equal(0);
+  });
+});

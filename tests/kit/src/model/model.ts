@@ -204,6 +204,13 @@ export class Model {
       case "calendar":
         this.calendar.tell(command.originMs);
         return { kind: "upkeep", deleted: 0 };
+      case "historyLimit": {
+        const settings = { ...this.settings };
+        if (command.keepMs === null) delete settings.historyKeepMs;
+        else settings.historyKeepMs = command.keepMs;
+        this.settings = settings;
+        return { kind: "upkeep", deleted: 0 };
+      }
       case "expiryResume":
         return { kind: "upkeep", deleted: 0 };
       case "authChange":

@@ -202,6 +202,10 @@ export class SimulatedCluster {
     return getPage(this.machine(name).address, CLIENT_PORT, path, headers);
   }
 
+  post(name: string, path: string): Promise<Page> {
+    return getPage(this.machine(name).address, CLIENT_PORT, path, {}, "POST");
+  }
+
   /** Returns the value of a metric that has a single series. */
   async metric(name: string, metric: string): Promise<number> {
     return metricIn((await this.page(name, "/metrics")).text, metric);

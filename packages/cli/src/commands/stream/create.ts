@@ -27,7 +27,7 @@ interface CreateArguments extends StreamArguments {
 
 const NEVER_COMPACTED =
   "warning: this cluster keeps its history forever, so trimmed records still use disk space: " +
-  "start the nodes with --history-keep-ms, or run `raftkv admin compact`\n";
+  "run `raftkv admin history 1h`, or start the nodes with --history-keep-ms\n";
 
 function durationOrNone(option: string, text: string): number {
   return text.trim() === "0" ? 0 : parseLongDuration(option, text);

@@ -36,6 +36,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "clock":
     case "calendar":
     case "expiryResume":
+    case "historyLimit":
     case "hashCheck":
     case "hashPart":
       return false;

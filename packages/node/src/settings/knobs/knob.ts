@@ -12,6 +12,8 @@ export interface Knob {
   readonly max: number;
   /** The unit of a bare number. Sizes and times may also be written with a unit: `64MiB`, `30s`. */
   readonly unit: "ms" | "seconds" | "bytes" | "count";
+  /** A word that may be given in place of 0. */
+  readonly zero?: string;
   readonly description: string;
 }
 
@@ -22,7 +24,8 @@ export function knobAllowed(knob: Knob): string {
   if (knob.unit === "bytes") return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB`;
   if (knob.unit === "count") return `a whole number ${range}`;
   const unit = knob.unit === "ms" ? "milliseconds" : "seconds";
-  return `a whole number of ${unit} ${range}, or such a time in ms, s, m, h or d, as in 30s`;
+  const zero = knob.zero === undefined ? "" : `, or ${knob.zero}`;
+  return `a whole number of ${unit} ${range}, or such a time in ms, s, m, h or d, as in 30s${zero}`;
 }
 
 /** Parses a knob's value. Returns null if it is malformed or out of range. */
@@ -32,6 +35,7 @@ export function parseKnob(knob: Knob, text: string): number | null {
 }
 
 function numberOf(knob: Knob, text: string): number {
+  if (text === knob.zero) return 0;
   const [, digits, unit] = /^(\d{1,15})\s*([a-z]*)$/i.exec(text) ?? [];
   if (unit === "") return Number(digits);
   if (knob.unit === "ms") return millisecondsOf(text);

@@ -171,8 +171,9 @@ export const KNOBS = {
     min: 0,
     max: 366 * 24 * HOUR_MS,
     unit: "ms",
+    zero: "forever",
     description:
-      "how long old revisions stay readable, plus up to 10%; 0 keeps them until `raftkv admin compact`",
+      "how long old revisions stay readable, plus up to 10%; 0 or forever keeps them all; the default with --auto is 1h",
   },
   hashCheckIntervalMs: {
     default: 600_000,
@@ -226,3 +227,6 @@ export const KNOBS = {
 
 export type KnobName = keyof typeof KNOBS;
 export type KnobValues = { readonly [name in KnobName]: number };
+
+/** With `--auto` these replace the knobs' defaults, because nobody may be there to notice a disk that fills up. */
+export const AUTO_DEFAULTS: Partial<KnobValues> = { historyKeepMs: HOUR_MS };

@@ -126,19 +126,20 @@ export interface Page {
   readonly text: string;
 }
 
-/** Sends a GET request from the current process. The names of the headers are in lower case. */
+/** Sends a request without a body from the current process. The names of the headers are in lower case. */
 export function getPage(
   address: string,
   port: number,
   path: string,
   headers: Readonly<Record<string, string>>,
+  method: "GET" | "POST" = "GET",
 ): Promise<Page> {
   const lines = Object.entries({ ...headers, connection: "close" }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
   );
   const socket = Socket.connect(address, port);
   return new Promise((resolve, reject) => {
-    socket.once("connect", () => socket.write(`GET ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
+    socket.once("connect", () => socket.write(`${method} ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
     socket.once("data", (bytes: Buffer) => {
       const [, status, text = ""] = /^HTTP\/1\.1 (\d+).*?\r\n\r\n(.*)$/s.exec(bytes.toString()) ?? [];
       resolve({ status: Number(status), text });

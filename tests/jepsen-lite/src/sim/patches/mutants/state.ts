@@ -103,6 +103,12 @@ export const STATE_MUTANTS: readonly Mutant[] = [
     "nowMs + skippedMs - historyKeepMs",
     "nowMs + skippedMs - historyKeepMs / 2",
   ]),
+  ...mutantsOf("node/src/group/upkeep/history-monitor.ts", [
+    "F11",
+    "the leader's own limit of history overrides the cluster's",
+    "this.#options.machine()?.settings.historyKeepMs ?? this.#options.keepMs",
+    "this.#options.keepMs",
+  ]),
   ...mutantsOf("client/src/consumer/consumer.ts", [
     "C12",
     "a consumer commits without checking its position again",

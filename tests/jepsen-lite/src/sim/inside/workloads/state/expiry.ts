@@ -86,19 +86,28 @@ export function checkAges({ ledger, timed }: History): void {
   }
 }
 
-/** The leader must compact the history that is older than `keepMs`, and no other. */
+/** The leader must compact the history that is older than the limit in force, and no other. */
 export async function checkCompactions({ compactions, keepMs, ledger }: History): Promise<void> {
   if (keepMs === 0) return;
+  const limitOf = (setMs: number | null | undefined): number => (setMs === 0 ? Infinity : (setMs ?? keepMs));
   const { revision } = ledger.last;
-  if (keepMs <= 1_000)
-    await until("the leader compacts the history", () => ledger.last.floor >= revision, UPKEEP);
-  for (const { command, elapsedMs, index } of ledger.steps) {
+  await until(
+    "the leader compacts the history",
+    () => ledger.last.floor >= revision || limitOf(ledger.model.settings.historyKeepMs) > 1_000,
+    UPKEEP,
+  );
+  // The leader may not have applied a new limit yet, but it has applied every entry up to its own previous proposal.
+  let [limitMs, leastMs] = [keepMs, keepMs];
+  for (const { command, elapsedMs, index, result } of ledger.steps) {
+    if (command?.kind === "historyLimit" && result?.kind === "upkeep") limitMs = limitOf(command.keepMs);
+    leastMs = Math.min(leastMs, limitMs);
     if (command?.kind !== "compact" || compactions.has(command.revision)) continue;
     const ageMs =
       elapsedMs - (ledger.steps.find((step) => step.revision >= command.revision)?.elapsedMs ?? Infinity);
-    if (ageMs < keepMs && command.revision > 1)
+    if (ageMs < leastMs && command.revision > 1)
       throw new Error(
         `entry ${index} compacts up to revision ${command.revision}, which is only ${ageMs} ms old`,
       );
+    leastMs = limitMs;
   }
 }

@@ -2,6 +2,7 @@ import { del, increment, put } from "@raftkv/client";
 import type { Client, Lease, Txn } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { isDue } from "@raftkv/kit/model";
+import { pause } from "@raftkv/kit/sim";
 import { isReadOnly } from "@raftkv/protocol";
 import { NothingDone } from "../../../../run/load.js";
 import { ofOneNode } from "../../../../run/workloads/workload.js";
@@ -15,11 +16,12 @@ import { readKeys, watchKeys } from "./key-reads.js";
 
 const NAME = "history";
 const LEASES_KEPT = 4;
+const LIMIT_PAUSE_MS = 2_000;
 
 export interface History extends Stage {
   readonly examiner: Examiner;
   readonly requests: KeyRequests;
-  /** The age at which the leader compacts the history, or 0 if it never does. */
+  /** The nodes' own limit of history, or 0 if they have none. */
   readonly keepMs: number;
   /** The revisions up to which a client has asked to compact. */
   readonly compactions: Set<number>;
@@ -55,6 +57,7 @@ export const history: Workload = {
     });
     for (const clientOf of nodes)
       load.loop(random.fork(), pauseMs, async () => readKeys(run, await clientOf()));
+    if (run.keepMs > 0) load.loop(random.fork(), LIMIT_PAUSE_MS, () => changeLimit(run));
     load.loop(random.fork(), pauseMs, () => watchKeys(run, client, random.magnitude(50, 3_000)));
   },
   async finish({ ledger }, client) {
@@ -115,6 +118,13 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
   if (step?.changes.some(({ kv, previous }) => isDue(kv?.lease ?? 0) && kv?.lease !== previous?.lease))
     timed.push({ step, callMs });
   return step;
+}
+
+/** Sets the cluster's limit at any member. The request may fail, because the check reads the limits from the log. */
+async function changeLimit({ cluster, keepMs, random }: History): Promise<void> {
+  const keep = random.pick(["unset", "unset", "forever", keepMs, 3 * keepMs]);
+  const answer = cluster.post(random.pick(cluster.names), `/v1/admin/history?keep=${keep}`);
+  await Promise.race([answer.catch(() => null), pause(LIMIT_PAUSE_MS)]);
 }
 
 /** Grants a lease, stops renewing one, or revokes one. */

@@ -1,0 +1,102 @@
+import type { StateMachine } from "@raftkv/fsm";
+import type { Store } from "@raftkv/store";
+import { performance } from "@raftkv/protocol/timers";
+import type { Logger } from "../../log-lines/logger.js";
+import { MIB } from "../../settings/knobs/knob.js";
+import { isStoreGone } from "./store-gone.js";
+
+const FIRST_MEASUREMENT_MS = 10_000;
+const MEASUREMENT_MS = 60_000;
+const WARNING_MS = 3_600_000;
+/** Less history than this is not worth an operator's attention, however small the rest of the store is. */
+const ALARM_BYTES = 16 * MIB;
+
+/** The limit of a store's history, and an estimate of the history's size. */
+export interface HistoryStatus {
+  /** How long old revisions are kept. 0 means forever. */
+  readonly keepMs: number;
+  /** "cluster" if `raftkv admin history` has set the limit, and "node" if the limit is this node's own setting. */
+  readonly source: "cluster" | "node";
+  /** The disk size of deletions and replaced versions. Both sizes are 0 until the store has been measured. */
+  readonly bytes: number;
+  readonly storeBytes: number;
+  /** Names the remedy if there is no limit and history is most of the store, and is null otherwise. */
+  readonly alarm: string | null;
+}
+
+export interface HistoryMonitorOptions {
+  /** Returns null on a witness, and while the store is damaged. */
+  readonly machine: () => StateMachine | null;
+  readonly store: () => Store | null;
+  /** This node's own setting. */
+  readonly keepMs: number;
+  readonly logger: Logger;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Knows the history's limit, measures how much of the store is history, and warns if that grows without a limit. */
+export class HistoryMonitor {
+  readonly #options: HistoryMonitorOptions;
+  #sizes = { bytes: 0, storeBytes: 0 };
+  /** Identifies the state of the store that `#sizes` describes, so that an unchanged store is not sampled again. */
+  #measured = "";
+  #measuring: Promise<void> | null = null;
+  #measureAtMs = performance.now() + FIRST_MEASUREMENT_MS;
+  #warnAtMs = 0;
+
+  constructor(options: HistoryMonitorOptions) {
+    this.#options = options;
+  }
+
+  /** The limit that applies while this node leads. The cluster's limit overrides the node's own. */
+  get keepMs(): number {
+    return this.#options.machine()?.settings.historyKeepMs ?? this.#options.keepMs;
+  }
+
+  /** Null if this node has no data to serve. */
+  get status(): HistoryStatus | null {
+    const machine = this.#options.machine();
+    if (machine === null) return null;
+    const { keepMs } = this;
+    const { bytes, storeBytes } = this.#sizes;
+    const source = machine.settings.historyKeepMs === undefined ? "node" : "cluster";
+    const alarm =
+      keepMs === 0 && bytes >= ALARM_BYTES && 2 * bytes > storeBytes
+        ? `history has no limit, and is about ${Math.round((100 * bytes) / storeBytes)} % of a store of ` +
+          `${Math.round(storeBytes / MIB)} MiB; to keep one hour of it, run: raftkv admin history 1h`
+        : null;
+    return { keepMs, source, bytes, storeBytes, alarm };
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs < this.#measureAtMs) return;
+    this.#measureAtMs = nowMs + MEASUREMENT_MS;
+    void this.measure();
+  }
+
+  /** Brings `status` up to date. Concurrent calls share one measurement. */
+  measure(): Promise<void> {
+    this.#measuring ??= this.#measure()
+      .catch((error: unknown) => {
+        if (!isStoreGone(error)) this.#options.onFailed(error);
+      })
+      .finally(() => (this.#measuring = null));
+    return this.#measuring;
+  }
+
+  async #measure(): Promise<void> {
+    const store = this.#options.machine() === null ? null : this.#options.store();
+    if (store === null) return;
+    const { historyBytes, keys, latestBytes } = await store.sizes();
+    const state = [historyBytes, latestBytes, keys, store.collected].join();
+    if (state !== this.#measured) {
+      const bytes = Math.round(historyBytes * (await store.oldVersionsShare()));
+      this.#sizes = { bytes, storeBytes: historyBytes + latestBytes };
+      this.#measured = state;
+    }
+    const alarm = this.status?.alarm ?? null;
+    if (alarm === null || performance.now() < this.#warnAtMs) return;
+    this.#warnAtMs = performance.now() + WARNING_MS;
+    this.#options.logger.warn(alarm);
+  }
+}
