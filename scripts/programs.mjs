@@ -29,6 +29,7 @@ export const PROGRAMS = {
     rolling: [1, "no request fails during a rolling restart", jepsen("members/rolling-main")],
     snapshot: [10, "a follower catches up from a snapshot without slowing the others", jepsen("snapshot/main")],
     memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", jepsen("memory/main")],
+    steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", jepsen("memory/steady-main")],
     users: [6, "revocation takes effect, no secret leaks, and logins cost little", jepsen("users/main")],
     hostile: [7, "misbehaving clients do not harm a well-behaved one", jepsen("hostile/main")],
     http2: [4, "the HTTP/2 server passes h2spec and survives damaged frames", jepsen("hostile/http2/main")],

@@ -1,0 +1,107 @@
+import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import type { Client } from "@raftkv/client";
+import { log, option, runProgram, skipped } from "@raftkv/kit";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+
+const MIB = 1024 * 1024;
+const ROUND_MS = 100;
+const SAMPLE_MS = 1_000;
+const PARTS = 10;
+const COUNTERS = 100;
+const VALUE = "x".repeat(1_000);
+/** A curve is flat if its peak in the last three tenths of the run is at most this multiple of its peak before. */
+const GROWTH_MAX = 1.1;
+const MEASURES = ["store", "log", "memory"] as const;
+
+type Sample = Record<(typeof MEASURES)[number], number>;
+
+interface Settings {
+  readonly seconds: number;
+  readonly rate: number;
+  readonly keep: string;
+}
+
+function bytesIn(directory: string): number {
+  const sizes = readdirSync(directory, { withFileTypes: true }).map((entry) => {
+    const path = join(directory, entry.name);
+    // The node may delete a file after it has been listed.
+    return entry.isDirectory() ? bytesIn(path) : (statSync(path, { throwIfNoEntry: false })?.size ?? 0);
+  });
+  return sizes.reduce((sum, size) => sum + size, 0);
+}
+
+function sampleOf(dataDir: string, pid: number): Sample {
+  const resident = /^VmRSS:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+  const [store, wal] = [bytesIn(join(dataDir, "groups")), bytesIn(join(dataDir, "wal"))];
+  return { store: store / MIB, log: wal / MIB, memory: Number(resident) / 1024 };
+}
+
+/** Sends `rate` requests of each kind a second. A round that is late is made up for, so the total is exact. */
+async function load(client: Client, { rate, seconds }: Settings): Promise<void> {
+  const stream = client.stream("events");
+  await stream.create({ keepRecords: 1_000 });
+  const beganMs = performance.now();
+  for (let round = 1, sent = 0; round * ROUND_MS <= seconds * 1000; round++) {
+    const requests: Promise<unknown>[] = [];
+    for (; sent < (rate * round * ROUND_MS) / 1000; sent++)
+      requests.push(
+        client.increment(`count/${sent % COUNTERS}`),
+        client.put(`session/${sent}`, VALUE, { ttlSeconds: 5 }),
+        stream.append([{ body: VALUE }]),
+      );
+    await Promise.all(requests);
+    await pause(Math.max(0, beganMs + round * ROUND_MS - performance.now()));
+  }
+}
+
+/** Prints a node's peaks in each tenth of the run, and returns whether all its curves are flat. */
+function judge(name: string, samples: readonly Sample[]): boolean {
+  const at = (part: number): number => Math.floor((samples.length * part) / PARTS);
+  const verdicts = MEASURES.map((measure) => {
+    const peak = (from: number, to: number): number =>
+      Math.max(...samples.slice(at(from), at(to)).map((sample) => sample[measure]));
+    const curve = Array.from({ length: PARTS }, (_, part) =>
+      peak(part, part + 1)
+        .toFixed(0)
+        .padStart(5),
+    );
+    const growth = peak(7, 10) / peak(0, 7);
+    const isFlat = growth <= GROWTH_MAX;
+    log(
+      `${name} ${measure.padEnd(6)}${curve.join("")} MiB, x${growth.toFixed(2)}: ${isFlat ? "flat" : "GROWS"}`,
+    );
+    return isFlat;
+  });
+  return !verdicts.includes(false);
+}
+
+async function check(settings: Settings): Promise<boolean | number> {
+  if (!existsSync("/proc/self/status")) return skipped("a process's memory is read from Linux's /proc");
+  const nodes = await planCluster({ ...AS_DEPLOYED, flags: ["--auto", "--history-keep-ms", settings.keep] });
+  const watched = nodes.names.map((name) => ({ name, pid: nodes.spawn(name), samples: [] as Sample[] }));
+  await nodes.settled();
+  const sampling = setInterval(() => {
+    for (const { name, pid, samples } of watched) samples.push(sampleOf(nodes.dataDir(name), pid));
+  }, SAMPLE_MS);
+  await load(await nodes.connect(), settings).finally(() => clearInterval(sampling));
+  const requests = settings.rate * settings.seconds;
+  log(
+    `${3 * requests} requests wrote ${Math.round((2 * requests * VALUE.length) / MIB)} MiB; the peaks in each tenth:`,
+  );
+  return !watched.map(({ name, samples }) => judge(name, samples)).includes(false);
+}
+
+process.exitCode = await runProgram({
+  name: "check steady",
+  about: `Sends three nodes with --auto a steady load of increments, keys that expire and appends to a capped stream. Each node's
+store, log and resident memory must be flat: the peak in the last 30 % of the run may exceed the peak before by 10 % at most.
+A size that grows in proportion to the writes exceeds it by 43 %.`,
+  options: {
+    seconds: option.integer("the length of the run", 600, 10, 86_400),
+    rate: option.integer("requests of each of the three kinds per second", 200, 1, 100_000),
+    keep: option.text("the nodes' --history-keep-ms; forever makes the check fail", "10s"),
+  },
+  run: check,
+});
