@@ -16,6 +16,8 @@ export interface NodeProcessesOptions extends ClusterOptions {
   readonly builds?: Readonly<Record<string, string>>;
   /** If this is false, the directories already hold a cluster and the nodes start without `--init`. */
   readonly init?: boolean;
+  /** If this is true, the nodes of this build start with `--auto` instead of `--init`. */
+  readonly auto?: boolean;
   /** These variables are added to this process's environment. A value of `undefined` removes a variable. */
   readonly env?: NodeJS.ProcessEnv;
   /** Returns additional variables for one node. It is called at each start. */
@@ -112,7 +114,7 @@ export class NodeProcesses extends Cluster {
       ([setting, value]) => [environmentNameOf(setting), String(value)] as const,
     );
     const started = new NodeProcess(
-      [executable, ...this.#arguments(name)],
+      [executable, ...this.#arguments(name, executable)],
       { ...process.env, RAFTKV_LOG_LEVEL: "warn", ...Object.fromEntries(settings), ...env, ...envOf?.(name) },
       logOf?.(name) ?? null,
     );
@@ -205,16 +207,17 @@ export class NodeProcesses extends Cluster {
     this.#leaveAtExit();
   }
 
-  #arguments(name: string): string[] {
-    const { witnesses = 0, init = true, flags = [], advertised, peerAddress } = this.#options;
+  #arguments(name: string, executable: string): string[] {
+    const { witnesses = 0, init = true, auto = false, flags = [], advertised, peerAddress } = this.#options;
     const peer = peerAddress ?? ((to) => this.peerEndpoint(to));
     const first = this.#firstNames;
     const isWitness = (member: string): boolean => first.indexOf(member) >= first.length - witnesses;
     const members = first.map((member) => `${member}=${peer(member)}${isWitness(member) ? "/witness" : ""}`);
     const args = ["node", "start", "--name", name, "--data-dir", this.dataDir(name), ...flags];
     args.push("--listen-client", this.endpoint(name), "--listen-peer", this.peerEndpoint(name));
+    const start = auto && executable === RAFTKV ? "--auto" : "--init";
     if (this.#place(name).joins) args.push("--join");
-    else if (init) args.push("--init", "--initial-cluster", members.join(","));
+    else if (init) args.push(start, "--initial-cluster", members.join(","));
     if (advertised !== undefined) args.push("--advertise-client", advertised(name));
     if (peerAddress !== undefined) args.push("--advertise-peer", peer(name));
     if (isWitness(name)) args.push("--witness");
