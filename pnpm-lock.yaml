@@ -124,6 +124,9 @@ importers:
       ws:
         specifier: ^8.23.0
         version: 8.23.0
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
     devDependencies:
       '@raftkv/kit':
         specifier: workspace:*
