@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { dirname } from "node:path";
 import type * as Yaml from "yaml";
 import type { LineCounter, Pair, YAMLMap } from "yaml";
 import { filePath } from "./given-path.js";
@@ -15,6 +16,9 @@ const yaml = (): typeof Yaml => require("yaml") as typeof Yaml;
 /** The largest edit distance at which an unknown key is treated as a typo. */
 const TYPO_MAX = 3;
 const FILE_BYTES_MAX = 1024 * 1024;
+/** A path may start with this placeholder for the file's own directory, as in tsconfig.json. */
+const CONFIG_DIR = /^\$\{configDir\}(?=\/|$)/;
+const PATH_OPTION = /(?:Dir|File)$/;
 
 const OPTION_OF_KEY: ReadonlyMap<string, string> = new Map(
   [...Object.keys(SETTINGS), ...Object.keys(KNOBS)].map((option) => [keyOf(option), option]),
@@ -57,7 +61,9 @@ export class ConfigFile {
     const option = OPTION_OF_KEY.get(name);
     if (option === undefined) throw new ConfigurationError(`${path}:${line}: a key`, name, allowedKeys(name));
     const setting = `${path}:${line}: ${name}`;
-    this.#given.set(option, { setting, text: textOf(setting, option, value) });
+    const typed = textOf(setting, option, value);
+    const text = PATH_OPTION.test(option) ? typed.replace(CONFIG_DIR, () => dirname(path)) : typed;
+    this.#given.set(option, { setting, text });
   }
 }
 
