@@ -9,6 +9,12 @@ import { withProgress } from "./progress.mjs";
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
 export const BUNDLE = join("packages", "cli", "dist", "bundle");
 export const BUNDLER = join("scripts", "bundle.mjs");
+const SYSTEMD = join("contrib", "systemd");
+
+/** Returns the files that `raftkv setup` hands out. They are shipped in the bundle's folder. */
+export function setupFiles() {
+  return existsSync(SYSTEMD) ? readdirSync(SYSTEMD).map((name) => join(SYSTEMD, name)) : [];
+}
 
 /** Pairs of a source folder and its output folder. */
 const OUTPUTS = [
@@ -83,6 +89,7 @@ function recordBuild() {
 async function bundle() {
   const inputs = createHash("sha256").update(readFileSync(BUNDLER)).update(readFileSync("pnpm-lock.yaml"));
   for (const folder of productFolders()) inputs.update(buildInfoHash(join(folder, "dist")) ?? "");
+  for (const file of setupFiles()) inputs.update(readFileSync(file));
   const hash = inputs.digest("hex");
   const record = readRecord(BUNDLE_RECORD);
   if (record?.hash === hash && firstDamaged(record.files) === null) return 0;

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve, sep } from "node:path";
 import { rolldown } from "rolldown";
-import { BUNDLE } from "./build.mjs";
+import { BUNDLE, setupFiles } from "./build.mjs";
 
 const CLI = resolve("packages/cli/dist");
 const MAIN = join(CLI, "main.js");
@@ -132,6 +132,7 @@ const chunks = (
   ])
 ).flat();
 const files = new Map([["LICENSES.txt", licenseNotices(chunks)]]);
+for (const file of setupFiles()) files.set(basename(file), readFileSync(file));
 // The entries are written last, so that a command that starts meanwhile finds all of its chunks.
 for (const { code, fileName, map } of chunks.toSorted((one, other) => one.isEntry - other.isEntry)) {
   // A chunk that holds only the bundler's helpers has no map.

@@ -54,6 +54,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { electCommand } = await import("./commands/elect.js");
     return electCommand;
   }),
+  setup: single("setup", "write the settings and certificates of a cluster", async () => {
+    const { setupCommand } = await import("./setup/command.js");
+    return setupCommand;
+  }),
   member: group("member", "list, add, promote, update and remove members", async () => {
     const { memberCommands } = await import("./commands/member.js");
     return memberCommands;

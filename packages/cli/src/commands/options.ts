@@ -36,7 +36,10 @@ export function timeoutOption(value: string, describe: string) {
 export function endpointOptions<T>(parser: Argv<T>) {
   const local = "or the nearest .raftkv cluster";
   return parser
-    .option("endpoints", textOption("client addresses, HOST:PORT,…", `$RAFTKV_ENDPOINTS, ${local}`))
+    .option(
+      "endpoints",
+      textOption("client addresses, HOST:PORT,…", `$RAFTKV_ENDPOINTS, $RAFTKV_CLIENT_DIR, ${local}`),
+    )
     .option(
       "cluster-id",
       textOption("connect only to this cluster; `status --json` shows its id", "$RAFTKV_CLUSTER_ID"),

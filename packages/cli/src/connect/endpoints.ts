@@ -5,6 +5,7 @@ import { clusterIdIn } from "../cluster/cluster-id.js";
 import { findCluster, readCluster, requireCluster } from "../cluster/directory.js";
 import { runningNodes } from "../cluster/running.js";
 import { usageError } from "../errors.js";
+import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
 import { shellWord } from "../output/shell-word.js";
 
 /** A node to connect to. The name is known if the address came from a cluster file. */
@@ -42,8 +43,8 @@ function localCluster(
   env: Readonly<Record<string, string | undefined>>,
   folder: string,
 ): string | null {
-  const variable = env["RAFTKV_ENDPOINTS"]?.trim() ?? "";
-  return option === undefined && variable === "" ? findCluster(folder) : null;
+  const hasVariable = ["RAFTKV_ENDPOINTS", CLIENT_DIR].some((name) => (env[name]?.trim() ?? "") !== "");
+  return option === undefined && !hasVariable ? findCluster(folder) : null;
 }
 
 export interface ClusterIdArgument {
@@ -79,7 +80,7 @@ export function stoppedHint(...from: Parameters<typeof localCluster>): string | 
   return `no node of the cluster in ${directory} is running: \`raftkv cluster start${dir}\` resumes it`;
 }
 
-/** Returns the endpoints from --endpoints, RAFTKV_ENDPOINTS or the nearest `.raftkv`, in that order of preference. */
+/** Returns the endpoints from the first of --endpoints, RAFTKV_ENDPOINTS, RAFTKV_CLIENT_DIR and the nearest `.raftkv`. */
 export function findEndpoints(
   option: string | undefined,
   env: Readonly<Record<string, string | undefined>>,
@@ -88,6 +89,8 @@ export function findEndpoints(
   if (option !== undefined) return parseEndpoints("--endpoints", unescapeText(option));
   const variable = env["RAFTKV_ENDPOINTS"];
   if (variable !== undefined && variable.trim() !== "") return parseEndpoints("RAFTKV_ENDPOINTS", variable);
+  const file = clientFile({ cwd: folder, env }, "endpoints");
+  if (file !== null) return parseEndpoints(file, readEndpoints(file));
   const directory = localCluster(option, env, folder);
   if (directory !== null && readCluster(directory) !== null) return endpointsOf(directory);
   throw usageError(

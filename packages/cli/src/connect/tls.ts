@@ -8,6 +8,7 @@ import { unescapeText } from "../input/arguments.js";
 import type { Context } from "../context.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { usageError } from "../errors.js";
+import { CLIENT_DIR, clientFile } from "./client-folder.js";
 
 export interface TlsArguments {
   readonly endpoints: string | undefined;
@@ -42,9 +43,9 @@ export function findTls(argv: TlsArguments, world: World): Tls | null {
       throw usageError(`--cacert, --cert and --key require https://, but the endpoints are ${endpoints}`);
     return null;
   }
-  const ca = pemOf("--cacert", argv.cacert, "RAFTKV_CACERT", "CERTIFICATE", world);
-  const cert = pemOf("--cert", argv.cert, "RAFTKV_CERT", "CERTIFICATE", world);
-  const key = pemOf("--key", argv.tlsKey, "RAFTKV_KEY", "PRIVATE KEY", world);
+  const ca = pemOf("--cacert", argv.cacert, "RAFTKV_CACERT", "ca", world);
+  const cert = pemOf("--cert", argv.cert, "RAFTKV_CERT", "cert", world);
+  const key = pemOf("--key", argv.tlsKey, "RAFTKV_KEY", "key", world);
   if ((cert === null) !== (key === null))
     throw usageError("--cert and --key must be given together (RAFTKV_CERT, RAFTKV_KEY)");
   if (ca === null && cert === null && !saysTls) return null;
@@ -60,17 +61,20 @@ export function latestTls(argv: TlsArguments, world: World, last: Tls | null): T
   }
 }
 
-/** Reads the PEM file named by a flag, or otherwise by its variable. An empty variable counts as unset. */
+/** Reads the PEM file named by a flag, by its variable, or else by the client folder. An empty variable counts as unset. */
 function pemOf(
   option: string,
   typed: string | undefined,
   variable: string,
-  kind: "CERTIFICATE" | "PRIVATE KEY",
+  role: "ca" | "cert" | "key",
   { cwd, env }: World,
 ): Buffer | null {
-  const path = typed === undefined ? (env[variable]?.trim() ?? "") : unescapeText(typed);
-  if (typed === undefined && path === "") return null;
-  const setting = typed === undefined ? variable : option;
+  const named = typed === undefined ? (env[variable]?.trim() ?? "") : unescapeText(typed);
+  const isNamed = typed !== undefined || named !== "";
+  const path = isNamed ? named : clientFile({ cwd, env }, role);
+  if (path === null) return null;
+  const setting = isNamed ? (typed === undefined ? variable : option) : `a file of ${CLIENT_DIR}`;
+  const kind = role === "key" ? "PRIVATE KEY" : "CERTIFICATE";
   // The value may be a private key, so it must not be echoed in an error message.
   if (path.includes("-----BEGIN "))
     throw usageError(`${setting} must be the name of a file, not its contents`);

@@ -29,7 +29,7 @@ const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
 
 /** raftkv's environment variables that are not node settings. */
 const OTHER_VARIABLES =
-  /^RAFTKV_(?:CONFIG|ENDPOINTS|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
+  /^RAFTKV_(?:CONFIG|ENDPOINTS|CLIENT_DIR$|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
 
 type Statfs = (path: string) => Promise<FileSystemSpace>;
 

@@ -1,3 +1,4 @@
+import type { Auth } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { findLogin } from "../../connect/login.js";
 import type { Chosen, Context } from "../../context.js";
@@ -28,6 +29,20 @@ async function resetRoot(context: Context, argv: ResetArguments): Promise<ExitCo
   return sayDone(context, argv.json, text, { dataDir });
 }
 
+/** Creates the user root without a password. A run that was interrupted can be repeated. */
+async function createRoot(auth: Auth, options: { readonly timeoutMs: number }): Promise<void> {
+  const isNew = !(await auth.users(options)).some(({ name }) => name === "root");
+  if (isNew) await auth.addUser("root", null, options);
+  // Enabling authentication would lock out a caller who cannot log in as root.
+  if ((await auth.whoami(options)) !== "root") {
+    if (isNew) await auth.deleteUser("root", options);
+    throw usageError(
+      "--create-root needs a client certificate with the common name root, and nodes with --client-cert-auth",
+    );
+  }
+  await auth.grant("root", "root", options);
+}
+
 export function authCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   const tell = (json: boolean, status: { readonly enabled: boolean }): ExitCode =>
     sayDone(context, json, `authentication is ${status.enabled ? "on" : "off"}`, status);
@@ -39,10 +54,18 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       (command) =>
         clusterOptions(command)
           .option("force", flagOption("enable it even if members communicate over a network without TLS"))
-          .example("$0 auth enable", "requires a user root with the role root"),
+          .option(
+            "create-root",
+            flagOption("first create the user root, who logs in with this client certificate"),
+          )
+          .example("$0 auth enable", "requires a user root with the role root")
+          .example("$0 auth enable --create-root", "with the client folder of root from `raftkv setup`"),
       (argv) => {
         chosen.action = async () => {
-          await withAuth(context, argv, (auth, options) => auth.enable({ ...options, force: argv.force }));
+          await withAuth(context, argv, async (auth, options) => {
+            if (argv.createRoot) await createRoot(auth, options);
+            await auth.enable({ ...options, force: argv.force });
+          });
           return tell(argv.json, { enabled: true });
         };
       },

@@ -1,0 +1,187 @@
+import { join, relative } from "node:path";
+import type { Argv } from "yargs";
+import type { Heading } from "../commands.js";
+import { jsonOption, textOption } from "../commands/options.js";
+import type { Chosen, Context } from "../context.js";
+import { usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
+import { unescapeText } from "../input/arguments.js";
+import { fileArgument } from "../input/directory-argument.js";
+import { parseLongDuration } from "../input/duration.js";
+import { say, sayJson, sayTable } from "../output/output.js";
+import { shellWord } from "../output/shell-word.js";
+import { INSTALLER, SETTINGS_FILE } from "./folders.js";
+import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "./machines.js";
+import type { Machine } from "./machines.js";
+import { addClient, addMember, createSetup, readMembers, renew } from "./setup-directory.js";
+import type { Issued, Target } from "./setup-directory.js";
+
+interface Arguments {
+  readonly _: readonly (string | number)[];
+  readonly dir: string;
+  readonly validFor: string;
+  readonly extraHosts?: string | undefined;
+  readonly json: boolean;
+}
+
+interface Job extends Target {
+  /** The positional arguments, joined by spaces. */
+  readonly text: string;
+  readonly extraHosts: readonly string[];
+  /** The name of the command, and the setup directory, as they appear in the suggested commands. */
+  readonly raftkv: string;
+  readonly shown: string;
+}
+
+interface Outcome {
+  readonly issued: readonly Issued[];
+  readonly members: readonly Machine[];
+  /** The commands that the user runs next. */
+  readonly next: readonly string[];
+}
+
+function startCommand({ raftkv, shown }: Job, machine: Machine): string {
+  const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
+  if (isLocal(machine)) return `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
+  return `${file(INSTALLER)} root@${machine.host}`;
+}
+
+async function forCluster(job: Job): Promise<Outcome> {
+  const members = parseMachines(job.text);
+  const next = [
+    ...members.map((member) => startCommand(job, member)),
+    `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
+    `${job.raftkv} auth enable --create-root --timeout 1m`,
+  ];
+  return { issued: await createSetup(job, members, job.extraHosts), members, next };
+}
+
+async function forMember(job: Job): Promise<Outcome> {
+  const [word = "", ...more] = wordsOf(job.text);
+  if (more.length > 0) throw usageError("give one member: a cluster adds its members one at a time");
+  // A name may be listed already, if the user has deleted that member's folder in order to get a new one.
+  const others = (await readMembers(job.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
+  const members = parseMachines(word, others);
+  const [machine] = members as [Machine];
+  const { host, name, peerPort, witness } = machine;
+  const peer = shellWord(addressOf(host, peerPort));
+  const add = `${job.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
+  const issued = await addMember(job, others, machine, job.extraHosts);
+  return { issued: [issued], members, next: [add, startCommand(job, machine)] };
+}
+
+async function forClient(job: Job): Promise<Outcome> {
+  const issued = await addClient(job, job.text);
+  const next = issued.name === "root" ? [] : [`${job.raftkv} user add ${issued.name} --no-password`];
+  return { issued: [issued], members: [], next };
+}
+
+async function forRenewal(job: Job): Promise<Outcome> {
+  const members = await readMembers(job.directory);
+  const issued = await renew(job, wordsOf(job.text));
+  const isRenewed = (member: Machine): boolean =>
+    issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
+  // A node on this machine reads its certificate from the setup directory, so it needs no copy.
+  const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
+  return { issued, members, next: remote.map((member) => startCommand(job, member)) };
+}
+
+async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {
+  const { issued, members, next } = outcome;
+  const folders = issued.map(({ expires, kind, name }) => {
+    const member = members.find((one) => kind === "nodes" && one.name === name);
+    return {
+      path: join(json ? job.directory : job.shown, kind, name),
+      client: member === undefined ? null : addressOf(member.host, member.clientPort),
+      peer: member === undefined ? null : addressOf(member.host, member.peerPort),
+      expires: expires.toISOString(),
+    };
+  });
+  if (json) return sayJson(context, { folders, next });
+  const rows = folders.map(({ client, expires, path, peer }) => [path, client, peer, expires.slice(0, 10)]);
+  await sayTable(context, ["folder", "client", "peer", "expires"], rows);
+  if (next.length > 0) say(context, ["\nNext, run:", ...next].join("\n  "));
+}
+
+function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
+  const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
+  const below = relative(context.cwd, directory);
+  return {
+    directory,
+    lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
+    text: unescapeText(argv._.slice(commandWords).join(" ")),
+    extraHosts: wordsOf(unescapeText(argv.extraHosts ?? "")).map(parseHost),
+    raftkv: context.commandName ?? "raftkv",
+    // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
+    shown: /^\w[^=]*$/.test(below) ? below : directory,
+  };
+}
+
+/** The parser keeps only the last of several positional values, so the commands read their words from `argv._`. */
+function setupOptions<T>(parser: Argv<T>, usage: string) {
+  return parser
+    .usage(`$0 setup ${usage}`)
+    .strict(false)
+    .strictOptions()
+    .option("dir", { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" })
+    .option("valid-for", { ...textOption("the lifetime of the certificates, up to 3650d"), default: "365d" })
+    .option("json", jsonOption);
+}
+
+const extraHostsOption = {
+  ...textOption("more names or addresses for the nodes' certificates, such as a load balancer's: HOST,…"),
+  global: false,
+} as const;
+
+export function setupCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+  const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void => {
+    chosen.action = async () => {
+      const job = jobOf(context, argv, work === forCluster ? 1 : 2);
+      await report(context, job, argv.json, await work(job));
+      return EXIT.done;
+    };
+  };
+  const subcommands = (setup: Argv): Argv =>
+    setup
+      .command(
+        "member",
+        "write the folder of a node that joins the cluster",
+        (command) =>
+          setupOptions(command, "member NAME=HOST")
+            .option("extra-hosts", extraHostsOption)
+            .example("$0 setup member n4=10.0.0.4", "prints the commands that add and start n4"),
+        (argv) => choose(forMember, argv),
+      )
+      .command(
+        "client",
+        "write a client folder whose certificate logs in as a user",
+        (command) => setupOptions(command, "client USER").example("$0 setup client billing", "for a service"),
+        (argv) => choose(forClient, argv),
+      )
+      .command(
+        "renew",
+        "renew certificates in place",
+        (command) =>
+          setupOptions(command, "renew [NAME…]")
+            .example("$0 setup renew", "renew the certificates of all nodes and clients")
+            .example("$0 setup renew n1 billing", "renew only these two"),
+        (argv) => choose(forRenewal, argv),
+      );
+  return parser.command(
+    heading.usage,
+    heading.describe,
+    (command) =>
+      setupOptions(
+        subcommands(command),
+        "NAME=HOST…\n\nWrites the settings and certificates of a new cluster.",
+      )
+        .option("extra-hosts", extraHostsOption)
+        .epilogue(
+          "HOST may be followed by :PORT for clients (7401), :PEER_PORT (PORT + 100) and /witness. " +
+            "An IPv6 address needs brackets if it has a port.",
+        )
+        .example("$0 setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3", "three machines")
+        .example("$0 setup n1=localhost n2=localhost n3=localhost", "three nodes on this machine"),
+    (argv) => choose(forCluster, argv),
+  );
+}

@@ -1,0 +1,99 @@
+// The contents of the folders that `raftkv setup` writes.
+import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
+import { CLIENT_FILES } from "../connect/client-folder.js";
+import type { Authority, Credentials } from "./authority.js";
+import { addressOf, formatMachine, isLocal, peerEntry } from "./machines.js";
+import type { Machine } from "./machines.js";
+import type { Folder } from "./write-all.js";
+
+export const SETTINGS_FILE = "raftkv.yaml";
+export const INSTALLER = "install.sh";
+const UNIT = "raftkv@.service";
+
+/** Reads a file of contrib/systemd, which the build copies into the bundle's folder. */
+function shipped(name: string): string {
+  return readFileSync(new URL(`../bundle/${name}`, import.meta.url), "utf8");
+}
+
+function certificateFiles(authority: Authority, { cert, key }: Credentials): Folder {
+  return {
+    [CLIENT_FILES.ca]: authority.credentials.cert,
+    [CLIENT_FILES.cert]: cert,
+    [CLIENT_FILES.key]: key,
+  };
+}
+
+/** Names and addresses are quoted, because YAML gives `null` and `[::1]:7401` other meanings. */
+function addressSettings(machine: Machine, side: "client" | "peer", port: number): string {
+  const address = addressOf(machine.host, port);
+  if (isIP(machine.host) !== 0 || isLocal(machine)) return `listen-${side}: "${address}"`;
+  // Debian resolves a machine's own name to 127.0.1.1, so a node that listened on its name would be unreachable.
+  return `listen-${side}: "0.0.0.0:${port}"\nadvertise-${side}: "${address}"`;
+}
+
+/** `listed` is the first member list. A node that is missing from the list only joins, and never forms a cluster. */
+function settingsOf(machine: Machine, listed: readonly Machine[]): string {
+  return `# The settings of one raftkv node. \`raftkv node start --help\` explains them.
+name: "${machine.name}"${machine.witness ? "\nwitness: true" : ""}
+data-dir: \${configDir}/data
+
+# The node forms, joins or resumes the cluster as needed.
+auto: true
+initial-cluster:
+${listed.map((member) => `  - "${peerEntry(member)}"`).join("\n")}
+
+# Old versions of keys stay readable for this long.
+history-keep-ms: 1h
+
+# Clients must present a certificate. Its common name is their user name.
+${addressSettings(machine, "client", machine.clientPort)}
+cert-file: \${configDir}/${CLIENT_FILES.cert}
+key-file: \${configDir}/${CLIENT_FILES.key}
+client-cert-auth: true
+trusted-ca-file: \${configDir}/${CLIENT_FILES.ca}
+
+# Members authenticate each other.
+${addressSettings(machine, "peer", machine.peerPort)}
+peer-cert-file: \${configDir}/${CLIENT_FILES.cert}
+peer-key-file: \${configDir}/${CLIENT_FILES.key}
+peer-trusted-ca-file: \${configDir}/${CLIENT_FILES.ca}
+`;
+}
+
+export interface Issuing {
+  readonly authority: Authority;
+  readonly lifetimeMs: number;
+  readonly members: readonly Machine[];
+}
+
+export async function nodeFolder(
+  { authority, lifetimeMs, members }: Issuing,
+  machine: Machine,
+  extraHosts: readonly string[],
+): Promise<Folder> {
+  const credentials = await authority.issueForMember(machine.name, [machine.host, ...extraHosts], lifetimeMs);
+  return {
+    ...certificateFiles(authority, credentials),
+    [SETTINGS_FILE]: settingsOf(machine, members),
+    [INSTALLER]: shipped(INSTALLER),
+    [UNIT]: shipped(UNIT),
+  };
+}
+
+export async function clientFolder(
+  { authority, lifetimeMs, members }: Issuing,
+  user: string,
+): Promise<Folder> {
+  const endpoints = members
+    .filter(({ witness }) => !witness)
+    .map(({ clientPort, host }) => `https://${addressOf(host, clientPort)}`);
+  return {
+    ...certificateFiles(authority, await authority.issueForClient(user, lifetimeMs)),
+    [CLIENT_FILES.endpoints]: `${endpoints.join(",")}\n`,
+  };
+}
+
+export function membersFile(members: readonly Machine[]): string {
+  return members.map((member) => `${formatMachine(member)}\n`).join("");
+}

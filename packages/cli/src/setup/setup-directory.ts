@@ -1,0 +1,137 @@
+// The directory that `raftkv setup` keeps: `ca/`, `nodes/NAME/`, `clients/NAME/`, and the member list in `members`.
+import { X509Certificate } from "node:crypto";
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { CLIENT_FILES } from "../connect/client-folder.js";
+import { usageError } from "../errors.js";
+import { readTextFile } from "../input/text-file.js";
+import { Authority } from "./authority.js";
+import { clientFolder, membersFile, nodeFolder } from "./folders.js";
+import { checkName, parseMachines } from "./machines.js";
+import type { Machine } from "./machines.js";
+import { writeAll } from "./write-all.js";
+import type { Folder } from "./write-all.js";
+
+const KINDS = ["nodes", "clients"] as const;
+const MEMBERS = "members";
+const CA = { folder: "ca", cert: "ca.pem", key: "ca-key.pem" };
+
+export interface Target {
+  /** The absolute path of the setup directory. */
+  readonly directory: string;
+  /** The lifetime of the certificates to be signed. */
+  readonly lifetimeMs: number;
+}
+
+/** A folder that has received a certificate. */
+export interface Issued {
+  readonly kind: (typeof KINDS)[number];
+  readonly name: string;
+  readonly expires: Date;
+}
+
+function issued(kind: Issued["kind"], name: string, folder: Folder): Issued {
+  const { validTo } = new X509Certificate(folder[CLIENT_FILES.cert] as string);
+  return { kind, name, expires: new Date(validTo) };
+}
+
+/** Reports any failure of `read` as BAD_INPUT, with the path. */
+async function reading<T>(path: string, read: () => T | Promise<T>): Promise<T> {
+  try {
+    return await read();
+  } catch (error) {
+    throw usageError(`${path} cannot be used: ${(error as Error).message}`, "BAD_INPUT");
+  }
+}
+
+export function readMembers(directory: string): Promise<readonly Machine[]> {
+  const path = join(directory, MEMBERS);
+  if (!existsSync(path))
+    throw usageError(
+      `there is no ${path}: give --dir the directory that \`raftkv setup\` wrote`,
+      "BAD_INPUT",
+    );
+  return reading(path, () => parseMachines(readTextFile(path).replaceAll(/#.*/g, "")));
+}
+
+function openAuthority(directory: string): Promise<Authority> {
+  const folder = join(directory, CA.folder);
+  const read = (name: string): string => readTextFile(join(folder, name));
+  return reading(`the CA in ${folder}`, () => Authority.open({ cert: read(CA.cert), key: read(CA.key) }));
+}
+
+/** Creates the directory, with a new CA, a folder for each member, and a client folder for the user root. */
+export async function createSetup(
+  { directory, lifetimeMs }: Target,
+  members: readonly Machine[],
+  extraHosts: readonly string[],
+): Promise<readonly Issued[]> {
+  const authority = await Authority.create();
+  const issuing = { authority, lifetimeMs, members };
+  const nodes: Record<string, Folder> = {};
+  for (const member of members) nodes[member.name] = await nodeFolder(issuing, member, extraHosts);
+  const root = await clientFolder(issuing, "root");
+  const whole = {
+    // This file keeps the private keys out of a repository that happens to contain the directory.
+    ".gitignore": "*\n",
+    [MEMBERS]: membersFile(members),
+    [CA.folder]: { [CA.cert]: authority.credentials.cert, [CA.key]: authority.credentials.key },
+    nodes,
+    clients: { root },
+  };
+  writeAll(new Map([[directory, whole]]));
+  const forNodes = Object.entries(nodes).map(([name, folder]) => issued("nodes", name, folder));
+  return [...forNodes, issued("clients", "root", root)];
+}
+
+/** Adds the folder of a node that joins the cluster of `others`. */
+export async function addMember(
+  { directory, lifetimeMs }: Target,
+  others: readonly Machine[],
+  machine: Machine,
+  extraHosts: readonly string[],
+): Promise<Issued> {
+  const authority = await openAuthority(directory);
+  const folder = await nodeFolder({ authority, lifetimeMs, members: others }, machine, extraHosts);
+  writeAll(
+    new Map<string, string | Folder>([
+      [join(directory, "nodes", machine.name), folder],
+      [join(directory, MEMBERS), membersFile([...others, machine])],
+    ]),
+  );
+  return issued("nodes", machine.name, folder);
+}
+
+export async function addClient({ directory, lifetimeMs }: Target, user: string): Promise<Issued> {
+  checkName(user);
+  const members = await readMembers(directory);
+  const folder = await clientFolder({ authority: await openAuthority(directory), lifetimeMs, members }, user);
+  writeAll(new Map([[join(directory, "clients", user), folder]]));
+  return issued("clients", user, folder);
+}
+
+/** Renews the certificates of the named nodes and clients, or all certificates if `names` is empty. */
+export async function renew({ directory, lifetimeMs }: Target, names: readonly string[]): Promise<Issued[]> {
+  const authority = await openAuthority(directory);
+  const all = KINDS.filter((kind) => existsSync(join(directory, kind)))
+    .flatMap((kind) => readdirSync(join(directory, kind)).map((name) => ({ kind, name })))
+    .map((folder) => ({ ...folder, path: join(directory, folder.kind, folder.name, CLIENT_FILES.cert) }))
+    .filter(({ name, path }) => !name.startsWith(".") && existsSync(path));
+  const unknown = names.find((name) => !all.some((folder) => folder.name === name));
+  if (unknown !== undefined || all.length === 0) {
+    const present = all.map(({ name }) => name).join(", ") || "none";
+    throw usageError(
+      `${directory} has no certificate for ${unknown ?? "a node or client"}; it has ${present}`,
+    );
+  }
+  const files = new Map<string, string>();
+  const renewed: Issued[] = [];
+  for (const { kind, name, path } of all) {
+    if (names.length > 0 && !names.includes(name)) continue;
+    const cert = await reading(path, () => authority.renew(readTextFile(path), lifetimeMs));
+    files.set(path, cert);
+    renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));
+  }
+  writeAll(files);
+  return renewed;
+}
