@@ -6,6 +6,9 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { Failure, Skipped, step, userEnvironment } from "../package/steps.mjs";
 
+/** The machine sees the current directory at this path, read-only. */
+export const CHECKOUT = "/mnt/raftkv-checkout";
+
 /** The namespace lives until the standard input of this script is closed. */
 const SET_UP = `
 mount -t tmpfs -o mode=0755 raftkv "$1"
@@ -14,6 +17,8 @@ mkdir upper work root
 mount -t overlay raftkv -o lowerdir=/,upperdir=upper,workdir=work root
 mount --rbind /proc root/proc
 mount --rbind /dev root/dev
+mkdir -p root${CHECKOUT}
+mount --bind -o ro "$2" root${CHECKOUT}
 for file in /etc/hosts /etc/resolv.conf; do
   if [ -e "$file" ]; then cp --remove-destination "$file" "root$file"; fi
 done
@@ -45,7 +50,8 @@ export async function withMachine(folder, use) {
   if (process.platform !== "linux" || process.getuid() !== 0) throw new Skipped("it needs root on Linux");
   const place = mkdtempSync(join(folder, "machine-"));
   const root = join(place, "root");
-  const holder = spawn("unshare", ["--mount", "--propagation", "private", "sh", "-ec", SET_UP, "sh", place], {
+  const setUp = ["sh", "-ec", SET_UP, "sh", place, process.cwd()];
+  const holder = spawn("unshare", ["--mount", "--propagation", "private", ...setUp], {
     env: { ...process.env, LC_ALL: "C" },
   });
   let complaint = "";

@@ -1,0 +1,83 @@
+// Runs the commands of docs/deploy.md as printed. One disposable machine plays all three servers: it has a network
+// namespace of its own, with the page's addresses on its loopback device. Two short scripts stand in for ssh and systemd.
+import { spawnSync } from "node:child_process";
+import { chmodSync, readFileSync } from "node:fs";
+import { expect } from "chai";
+import { write } from "../checkout/tiny-checkout.mjs";
+import { Skipped, inTemporaryFolder, step } from "../package/steps.mjs";
+import { namedBlocks, shellLine } from "./blocks.mjs";
+import { CHECKOUT, withMachine } from "./machine.mjs";
+
+const BLOCKS = {
+  "Start a cluster": ["start", "use"],
+  "Connect an application": ["user", "program"],
+  "Without `raftkv setup`": ["notRun"],
+};
+
+const PROGRAMS = {
+  raftkv: `exec ${process.execPath} ${CHECKOUT}/packages/cli/bin/raftkv.cjs "$@"`,
+  ssh: 'cd /; exec env -u RAFTKV_CLIENT_DIR sh -c "$2"',
+  systemctl: `name=\${3#raftkv@}
+case $1 in
+  is-enabled) test -e "/tmp/$name.log" ;;
+  enable)
+    value() { sed -n "s/%i/$name/; s/^$1=//p" /etc/systemd/system/raftkv@.service; }
+    runuser -u "$(value User)" -- $(value ExecStart) </dev/null >"/tmp/$name.log" 2>&1 & ;;
+esac`,
+};
+
+const NETWORK = `ip link set lo up
+for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; done
+mkdir -p /home/reader/node_modules; cd /home/reader; ln -s ${CHECKOUT}/packages/client node_modules/raftkv
+`;
+
+/** A renewal keeps edited settings. A folder of another CA, or one for another machine, installs nothing. */
+const AFTERWARDS = `echo '# edited' >>/etc/raftkv/n1.yaml
+raftkv setup renew n1 | tail -1 | sh -e
+raftkv setup n1=10.0.0.1 n9=10.0.0.9 --dir other >/dev/null
+other/nodes/n1/install.sh root@10.0.0.1 2>&1 || echo "n1 refused"
+other/nodes/n9/install.sh root@10.0.0.1 2>&1 || echo "n9 refused"
+cmp raftkv-setup/nodes/n1/cert.pem /etc/raftkv/n1/cert.pem
+grep -q edited /etc/raftkv/n1.yaml
+test ! -e /etc/raftkv/n9
+stat -c '%U %a %n' /etc/raftkv/n1/key.pem /var/lib/raftkv/n1
+raftkv kv get invoices/1
+`;
+
+describe("docs/deploy.md", () => {
+  it("leads to a cluster with TLS and a root user in six commands", async function () {
+    const blocks = namedBlocks("docs/deploy.md", readFileSync("docs/deploy.md", "utf8"), BLOCKS);
+    const commands = blocks.start.trim().split("\n");
+    expect(commands).to.have.length(6);
+    if (spawnSync("unshare", ["--net", "--pid", "--fork", "ip", "link"]).status !== 0) {
+      console.warn("      skipped: it needs root on Linux, unshare and ip");
+      this.skip();
+    }
+    // `health` fails while any one node is still starting, which a person at a keyboard does not notice.
+    const patience = "timeout 60 sh -c 'until raftkv health; do sleep 0.2; done' >/dev/null\n";
+    const script = [NETWORK, blocks.start, patience, blocks.use, blocks.user, "node app.mjs\n", AFTERWARDS];
+    const follow = (machine) => {
+      for (const [name, text] of Object.entries(PROGRAMS)) {
+        write(machine.outside("/usr/local/bin"), { [name]: `#!/bin/sh\n${text}\n` });
+        chmodSync(machine.outside(`/usr/local/bin/${name}`), 0o755);
+      }
+      write(machine.outside("/home/reader"), { "app.mjs": blocks.program });
+      // The nodes end with the process namespace.
+      const isolated = ["unshare", "--net", "--pid", "--fork", "--kill-child"];
+      const line = shellLine(script.join(""));
+      return step(machine.line([...isolated, ...line]), { env: machine.env });
+    };
+    const output = await inTemporaryFolder((folder) => withMachine(folder, follow)).catch((error) => {
+      if (!(error instanceof Skipped)) throw error;
+      console.warn(`      skipped: ${error.message}`);
+      this.skip();
+    });
+    const printed = commands.slice(1).map((line) => `  ${line.replace("$PWD", "/home/reader")}\n`);
+    expect(output).to.contain(`Next, run:\n${printed.join("")}`);
+    expect(output).to.contain("authentication is on\n");
+    expect(output).to.match(
+      /does not trust the CA of this folder.*\nn1 refused\n.*10\.0\.0\.9.*\nn9 refused\n/,
+    );
+    expect(output).to.match(/raftkv 600 \S+key.pem\nraftkv 7\d\d \S+\nopen\s*$/);
+  });
+});
