@@ -80,9 +80,11 @@ class Server extends EventEmitter {
 
   accept(remote: Socket): Socket {
     const socket = new Socket(this.#owner, remote.owner.machine, this.#port, remote.localPort).pause();
+    // A connection can be reset while it waits to be accepted. Only the kernel knows it then, so no process fails.
+    socket.on("error", () => undefined);
     this.#owner.post(() => {
       if (!this.#owner.resources.has(this)) socket.destroy();
-      else this.emit("connection", socket.on("error", () => undefined).resume());
+      else this.emit("connection", socket.resume());
     });
     return socket;
   }
