@@ -37,6 +37,7 @@ const FORCIBLE_OPTIONS = new OptionNames<ForcibleOptions>(
   { ...REQUEST_NAMES, force: true },
   { ignores: ["peer", "witness", "learner"], mayBeCallback: true },
 );
+const REPLACE_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES);
 const UPDATE_OPTIONS = new OptionNames<UpdateOptions>(
   { ...REQUEST_NAMES, peer: true },
   { ignores: ["force"] },
@@ -113,6 +114,27 @@ export class Members {
    */
   async remove(name: string, options: ForcibleOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
     FORCIBLE_OPTIONS.check("members.remove", options, name);
+    const force = options.force === true;
+    return this.#changeServer(name, (serverId) => ({ kind: "remove", name, serverId, force }), options);
+  }
+
+  /**
+   * Removes the server of a member that has lost its data, and keeps the member's name, address and kind for a node
+   * with an empty directory. That node then catches up, and gets a vote if the old server had one.
+   * @throws {RaftKvError} MEMBER_NOT_FOUND; MEMBER_EXISTS if the old server is running; MEMBER_LAGS while another
+   * member is joining; QUORUM_AT_RISK; and the errors of `put`.
+   */
+  async replace(name: string, options: RequestOptions = NO_OPTIONS): Promise<readonly MemberInfo[]> {
+    REPLACE_OPTIONS.check("members.replace", options, name);
+    return this.#changeServer(name, (serverId) => ({ kind: "replace", name, serverId }), options);
+  }
+
+  /** Looks up the member's server id, and makes a change that applies only to that server. */
+  async #changeServer(
+    name: string,
+    changeOf: (serverId: string | null) => MembersChange,
+    options: RequestOptions,
+  ): Promise<readonly MemberInfo[]> {
     const startedMs = performance.now();
     const list = new MemberListCall(isLinearizable((options as MemberListOptions).consistency));
     const members = (await this.#submit(list, options)) as readonly MemberInfo[];
@@ -121,15 +143,13 @@ export class Members {
       const names = members.map((one) => one.name).join(", ");
       throw new RaftKvError("MEMBER_NOT_FOUND", `there is no member "${name}": there are ${names}`);
     }
-    const { serverId } = member;
     const { timeoutMs } = options;
     // The lookup and the change share one timeout.
     const left =
       timeoutMs === undefined
         ? {}
         : { timeoutMs: Math.max(1, Math.ceil(timeoutMs - (performance.now() - startedMs))) };
-    const change = { kind: "remove", name, serverId, force: options.force === true } as const;
-    return this.#change(change, { ...options, ...left });
+    return this.#change(changeOf(member.serverId), { ...options, ...left });
   }
 
   /**

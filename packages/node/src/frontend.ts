@@ -14,7 +14,7 @@ import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
 import { KeptBytes } from "./pace/kept-bytes.js";
-import { memberAddresses } from "./peer/formation.js";
+import { memberAddresses } from "./peer/member-lists.js";
 import type { ForwardLane } from "./peer/forward-lane.js";
 import type { NodeParts } from "./running-node.js";
 import { Forwarding } from "./service/forward/forwarding.js";

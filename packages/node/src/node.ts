@@ -6,7 +6,7 @@ import { Authority } from "./auth/authority.js";
 import { Frontend } from "./frontend.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
-import { Formation, whyNotFormed } from "./peer/formation.js";
+import { Formation } from "./peer/formation.js";
 import { leave } from "./group/leave.js";
 import { warnOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
@@ -23,7 +23,7 @@ import type { NodeOptions } from "./settings/options.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import type { Serving } from "./group/serving.js";
-import { forAnybody, nodeStatus } from "./service/status.js";
+import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
 import type { NodeStatus } from "./service/status.js";
 import type { Ticker } from "./pace/ticker.js";
 import { startTicks } from "./ticks.js";
@@ -62,6 +62,8 @@ export class Node implements RunningNode {
       logFormat: parts.logFormat ?? LOG_FORMAT,
       onFormed: () => this.#formed(),
       onMembers: () => this.#membersChanged(),
+      onIdentity: () => this.#transport.greetAgain(),
+      whyNotReplaced: (name, id) => this.#serving?.group.members.whyNotReplaced(name, id) ?? null,
       onRemoved: () => this.#removed(),
     });
     this.#transport = new PeerTransport({
@@ -178,6 +180,12 @@ export class Node implements RunningNode {
     this.#transport.connect();
   }
 
+  /** Waits until the group has opened, if it is opening, and returns the node's failure or null. */
+  async failureToOpen(): Promise<Error | null> {
+    await this.#opening;
+    return this.#failure;
+  }
+
   status({ hash = true }: { readonly hash?: boolean } = {}): Promise<NodeStatus> {
     return nodeStatus(this.#statusSource(), hash);
   }
@@ -211,16 +219,8 @@ export class Node implements RunningNode {
     return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
   }
 
-  /** Disconnects the clients, so that they resume their requests and watches on another node. */
-  #sendClientsAway(): void {
-    this.#frontend.address.disconnect();
-  }
-
   #whyNot(): string {
-    const report = this.#failure?.message ?? this.#serving?.group.healing?.reason ?? null;
-    if (report === null) return whyNotFormed(this.#formation);
-    const until = this.#failure === null ? " for now" : "";
-    return `this node does not serve${until}: ${this.#authority.forAnybody(report)}`;
+    return whyNotServing(this.#statusSource(), this.#authority);
   }
 
   #statusSource() {
@@ -238,7 +238,7 @@ export class Node implements RunningNode {
     // This method runs twice if the cluster forms during `listen`, so ignore the second call. Ignore a call during
     // shutdown too, because the node will open the group at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
-    this.#transport.formed();
+    this.#transport.greetAgain();
     this.#logger.info({ clusterId: this.#formation.record.clusterId }, "the cluster has formed");
     this.#opening = this.#open().catch((error: unknown) => this.fail(error));
   }
@@ -281,7 +281,8 @@ export class Node implements RunningNode {
       },
       onApplied: () => this.#applied(),
       onFailed: (error) => this.fail(error),
-      onHealing: () => setImmediate(() => this.#sendClientsAway()),
+      // Disconnected clients resume their requests and watches on another node.
+      onHealing: () => setImmediate(() => this.#frontend.address.disconnect()),
       onDiffers: (error) => this.#quarantine(error),
     });
     this.#formation.begun();
@@ -333,7 +334,7 @@ export class Node implements RunningNode {
     void this.#sayFarewell();
     try {
       saveQuarantine(this.#options.dataDir, error);
-      this.#sendClientsAway();
+      this.#frontend.address.disconnect();
     } catch (failed) {
       this.#end.reject(failed);
     }

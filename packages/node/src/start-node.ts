@@ -8,6 +8,8 @@ import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
 import { Timings } from "./base/timings.js";
+import { isLogDamage } from "./base/errors.js";
+import { finishRetiring, markIfRecoverable, retireDamagedServer } from "./damaged-log.js";
 import { Node } from "./node.js";
 import { OpeningLines } from "./log-lines/opening-lines.js";
 import { withDefaults } from "./settings/given-options.js";
@@ -27,6 +29,16 @@ export async function startNode(given: StartOptions, parts: NodeParts = {}): Pro
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);
+  await finishRetiring(options, parts);
+  try {
+    return await open(options, parts);
+  } catch (error) {
+    await retireDamagedServer(options, parts, error);
+    return open(options, parts);
+  }
+}
+
+async function open(options: NodeOptions, parts: NodeParts): Promise<Node> {
   checkDataDirectory(options);
   await tryAddresses(options);
   createDirectory(options.dataDir);
@@ -57,8 +69,13 @@ export async function startNode(given: StartOptions, parts: NodeParts = {}): Pro
     await log.close();
     throw error;
   }
+  // The next start moves a damaged log aside, so the exit code must ask for that start.
+  if (options.auto === true) node.ended.catch((error: unknown) => markIfRecoverable(options, error));
   try {
     await node.listen();
+    // Some damage to the log shows only when the log is compared with the store.
+    const failure = options.auto === true ? await node.failureToOpen() : null;
+    if (isLogDamage(failure)) throw failure;
   } catch (error) {
     await node.close();
     throw error;
@@ -67,9 +84,10 @@ export async function startNode(given: StartOptions, parts: NodeParts = {}): Pro
 }
 
 /** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
-function prepareDirectory({ dataDir, start }: NodeOptions): readonly string[] {
+function prepareDirectory({ auto, dataDir, start }: NodeOptions): readonly string[] {
   const unmarked = markMounts(dataDir);
   // The `unmarked` warning says that the node would start empty if its disk were missing. That can happen only with
-  // --init or --join, so the warning is left out for "resume".
-  return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(start === "resume" ? [] : unmarked)];
+  // --init or --join, so the warning is left out for "resume". With --auto, starting empty is intended.
+  const mayStartEmpty = start !== "resume" && auto !== true;
+  return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(mayStartEmpty ? unmarked : [])];
 }

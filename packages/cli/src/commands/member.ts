@@ -96,7 +96,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
     const known = members.find((member) => member.name === name)?.serverId ?? null;
     // The other members would reject a known member that restarts with an empty directory (R25).
     if (known !== null)
-      return `${name} is already a member, as server ${known}. If its directory is lost, run \`raftkv member remove ${name}\` first`;
+      return `${name} is already a member, as server ${known}. If its directory is lost, run \`raftkv member replace ${name}\``;
     const start = startLine(name, address, { witness, tls });
     return `${name} is added, ${vote(members)}. Start it with an empty directory:\n${start}`;
   };
@@ -142,6 +142,17 @@ function remove(context: Context, argv: MemberArguments & { readonly force: bool
     (client, timeoutMs) => client.members.remove(name, { force: forced, timeoutMs }),
     () => `${name} is removed: its process exits, and its directory may be deleted`,
   );
+}
+
+function replace(context: Context, argv: MemberArguments): Promise<ExitCode> {
+  const name = unescapeText(argv.name);
+  const next = (members: readonly MemberInfo[]): string => {
+    const { peer: address = "", serverId = null } = members.find((member) => member.name === name) ?? {};
+    return serverId === null
+      ? `the old server of ${name} is removed. Start ${name} at ${address} with an empty directory and --auto or --join, unless it is waiting there already`
+      : `${name} is already being replaced: server ${serverId} is catching up`;
+  };
+  return change(context, argv, (client, timeoutMs) => client.members.replace(name, { timeoutMs }), next);
 }
 
 export function memberCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
@@ -216,5 +227,19 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
         chosen.action = () => remove(context, argv);
       },
     )
-    .demandCommand(1, "member needs a command: list, add, promote, update or remove");
+    .command(
+      "replace <name>",
+      "let an empty node take the place of a member that has lost its data",
+      (command) =>
+        clusterOptions(command)
+          .positional("name", NAME)
+          .epilogue(
+            "The new node keeps the name and address, and gets the vote once it has nearly caught up.",
+          )
+          .example("$0 member replace n3", "then start n3 with an empty directory"),
+      (argv) => {
+        chosen.action = () => replace(context, argv);
+      },
+    )
+    .demandCommand(1, "member needs a command: list, add, promote, update, remove or replace");
 }

@@ -107,7 +107,9 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
     ? "resumes what is there"
     : options.start === "join"
       ? "joins a cluster"
-      : "begins a new cluster";
+      : options.auto === true
+        ? "joins the members' cluster, or forms one if they have none"
+        : "begins a new cluster";
   await sayTable(
     context,
     ["setting", "value", "from"],

@@ -114,9 +114,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
     const { out } = await command("member", "list", "--json");
     const [{ peer = "" } = {}] = JSON.parse(out.toString()) as { readonly peer?: string }[];
     const again = await command("member", "add", "n1", "--peer", peer);
-    expect(again.out.toString()).to.match(
-      /^n1 is already a member, .*run `raftkv member remove n1` first\n$/,
-    );
+    expect(again.out.toString()).to.match(/^n1 is already a member, .*run `raftkv member replace n1`\n$/);
     expect(again.code, again.err).to.equal(0);
   });
 

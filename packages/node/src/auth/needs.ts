@@ -127,6 +127,7 @@ export const NEEDS: {
   http: {
     "/health": "anybody",
     "/ready": "anybody",
+    "/voting": "anybody",
     "/livez": "anybody",
     "/livez/serializable_read": "anybody",
     "/readyz": "anybody",

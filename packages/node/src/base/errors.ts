@@ -100,6 +100,12 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   STORE_OPEN_FAILED: EXIT.storage,
 };
 
+/** Whether the write-ahead log is corrupt, missing, or shorter than the rest of the data directory requires. */
+export function isLogDamage(error: unknown): boolean {
+  const { code } = (error ?? {}) as { readonly code?: unknown };
+  return code === "WAL_CORRUPT" || code === "LOG_CORRUPT" || code === "WAL_EPOCH" || code === "DAMAGED";
+}
+
 /** Socket errors. They have a `syscall` field, as file system errors do, but are not storage failures. */
 const NETWORK_CODES = new Set([
   "ECONNRESET",

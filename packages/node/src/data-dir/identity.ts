@@ -56,9 +56,13 @@ export interface NodeRecord {
   readonly unfinished: boolean;
   /** Set if this directory was found to be an outdated copy. The text describes the evidence (R27). */
   readonly olderCopy?: string | undefined;
+  /** The round of forming in which the members' ids were learned. It is absent in the first round (R31). */
+  readonly round?: number;
+  /** The cluster of the damaged server that was moved aside in this directory. The node may join no other. */
+  readonly rejoins?: string;
 }
 
-function recordPath(dataDir: string): string {
+export function recordPath(dataDir: string): string {
   return join(dataDir, "node.json");
 }
 
@@ -73,6 +77,10 @@ export function checkDataDirectory(options: NodeOptions): void {
     if (record.name !== name)
       throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
     if (record.removed) throw removedError(name);
+    if (record.clusterId !== null && record.clusterId !== (options.clusterId ?? record.clusterId)) {
+      const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;
+      throw new ConfigurationError("--cluster-id", options.clusterId ?? null, allowed);
+    }
     if (record.unfinished) throw unfinishedError(dataDir);
     if (record.olderCopy !== undefined) throw new OlderCopyError(dataDir, record, record.olderCopy);
     if (options.witness && !isWitness(record)) {
@@ -84,7 +92,7 @@ export function checkDataDirectory(options: NodeOptions): void {
   if (start === "resume") {
     throw new DataDirectoryError(
       "NO_DATA",
-      `${dataDir} holds no node: give --init to start a new cluster, or --join to join an existing one`,
+      `${dataDir} holds no node: give --init to start a new cluster, or --join to join an existing one, or --auto for either`,
     );
   }
 }
@@ -198,7 +206,7 @@ export function newRecord(
 }
 
 /** Returns the members in `--initial-cluster`, plus this node if it is joining and not listed there. */
-function membersAtStart({
+export function membersAtStart({
   advertisePeer,
   initialCluster,
   name,
@@ -212,7 +220,10 @@ function membersAtStart({
  * Updates a stored record from the current options. The client address always comes from the options. Until the cluster
  * has formed, the members and their addresses do too, so that an operator can correct a wrong list.
  */
-function asStarted(record: NodeRecord, options: NodeOptions): NodeRecord {
+function asStarted(stored: NodeRecord, options: NodeOptions): NodeRecord {
+  // With --auto, the settings decide at every start whether an empty node may form a cluster.
+  const isUndecided = options.auto === true && stored.clusterId === null && stored.restored === null;
+  const record = isUndecided && options.start !== "resume" ? { ...stored, start: options.start } : stored;
   const client = formatHostPort(options.advertiseClient);
   const given = record.clusterId === null ? membersAtStart(options) : [];
   const peers = new Map(given.map((member) => [member.name, formatHostPort(member)]));
@@ -267,8 +278,7 @@ function readFields(path: string): ReturnType<typeof parseCheckedJson> {
 }
 
 /** @throws {DataDirectoryError} if the file is damaged, or a newer version wrote it. */
-function readRecord(dataDir: string): NodeRecord {
-  const path = recordPath(dataDir);
+export function readRecord(dataDir: string, path = recordPath(dataDir)): NodeRecord {
   const record: Partial<NodeRecord> = readFields(path).fields;
   if (record.format !== FORMAT) {
     throw new DataDirectoryError(
@@ -319,10 +329,15 @@ export function opensAsWitness(options: NodeOptions): boolean {
 }
 
 /** Derives the cluster id from the founding members and the restored snapshot, so every member gets the same id. */
-export function clusterIdOf({ members, restored }: Pick<NodeRecord, "members" | "restored">): string {
+export function clusterIdOf({
+  members,
+  restored,
+  round = 0,
+}: Pick<NodeRecord, "members" | "restored" | "round">): string {
   const lines = members
     .map(({ name, serverId, witness }) => `${name}=${serverId ?? ""}${witness ? "/witness" : ""}`)
     .sort();
   if (restored !== null) lines.push(`restored=${restored.source}`);
+  if (round > 0) lines.push(`round=${round}`);
   return createHash("sha256").update(lines.join("\n")).digest("hex").slice(0, 32);
 }

@@ -186,6 +186,13 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     step,
     leader: () => leadership.leader,
     places: host.places,
+    reaches: (id) => host.logFormatOf(id) !== null,
+    replaceAfterTicks: options.auto === true ? Math.ceil(options.replaceAfterMs / options.tickMs) : null,
+    onReplacing: (member) =>
+      host.logger.warn(
+        { member },
+        `${member} is being replaced: its server is silent, and an empty one answers in its place`,
+      ),
     logFormat: () => duties.logFormat,
     formatOfAll: ofAll,
     onConfiguration: host.onConfiguration,

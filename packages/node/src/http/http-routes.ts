@@ -3,8 +3,9 @@ import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
 import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
-import { whyNotFormed } from "../peer/formation.js";
+import { whyNotFormed, whyRefused } from "../peer/why-not-formed.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
+import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
@@ -66,7 +67,18 @@ async function answer(
     case "/health": {
       const failure = failureOf(options);
       const added = protocols.health(url.searchParams);
+      const refusal = options.formation.standing.of(options.formation.record);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
+      // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
+      else if (refusal?.isWaiting === true)
+        json(response, 200, { status: "waiting", ...added, reason: refusal.message });
+      else if (refusal !== null)
+        json(response, 503, {
+          status: "refused",
+          ...added,
+          code: refusal.code,
+          reason: whyRefused(options.formation, refusal),
+        });
       // A node that is replacing its damaged store with a snapshot ("healing") reports 200. Otherwise a liveness probe
       // would restart the node, and the snapshot transfer would start over.
       else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
@@ -79,6 +91,13 @@ async function answer(
       if (failure !== null) json(response, 503, { status: "not ready", ...failure });
       else if (reason !== null) json(response, 503, { status: "not ready", reason });
       else json(response, 200, { status: "ready" });
+      return;
+    }
+    case "/voting": {
+      const unready = failureOf(options)?.reason ?? (await unreadyReason(options));
+      const reason = unready ?? (options.formation.isVoter ? null : "this member is not a voter");
+      if (reason === null) json(response, 200, { status: "voting" });
+      else json(response, 503, { status: "not voting", reason });
       return;
     }
     case "/v1/status":
@@ -103,7 +122,7 @@ async function answer(
     default:
       if (protocols.page(request, response)) return;
       json(response, 404, {
-        error: `there is no ${url.pathname}: /health, /ready, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
+        error: `there is no ${url.pathname}: /health, /ready, /voting, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });
   }
 }
@@ -256,7 +275,13 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
   }
   const healing = healingOf(options);
   if (healing !== null) return healing;
-  return (await confirmsRead(serving.group)) ? null : "no leader confirmed a read";
+  if (await confirmsRead(serving.group)) return null;
+  const { formation } = options;
+  const empty = formation.members
+    .map(({ name }) => name)
+    .filter((name) => formation.successorOf(name) !== null);
+  if (empty.length === 0 || serving.group.leader !== null) return "no leader confirmed a read";
+  return `no leader confirmed a read. The empty nodes (${empty.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
 }
 
 async function confirmsRead(group: Group): Promise<boolean> {

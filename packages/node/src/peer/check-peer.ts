@@ -1,6 +1,22 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../data-dir/identity.js";
+import { isEmptyWithAuto } from "./successors.js";
+
+/** Rejects a peer that does not belong to the one cluster that this empty node may join (R31). */
+export function otherCluster(
+  { formed, record, wantedClusterId }: Formation,
+  peer: PeerIdentity,
+): PeerRefusal | null {
+  if (formed || wantedClusterId === null || peer.clusterId === wantedClusterId) return null;
+  const cause = record.rejoins === wantedClusterId ? "its damaged data is from there" : "--cluster-id";
+  const found =
+    peer.clusterId === null
+      ? "has no cluster: start the members that have data. If none has any, restore a backup, and start without --cluster-id"
+      : `belongs to ${peer.clusterId}`;
+  const message = `${record.name} joins only cluster ${wantedClusterId} (${cause}), and ${peer.name} ${found}`;
+  return { code: "WRONG_CLUSTER", message };
+}
 
 /** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */
 export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
@@ -107,7 +123,9 @@ function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity):
     };
   }
   const there = peer.members.find((member) => member.name === own.name);
-  if (there !== undefined && there.serverId !== null && there.serverId !== own.serverId) {
+  // An empty node may have met an earlier server of this name. It drops that id when it adopts the cluster's members.
+  const willAdopt = own.clusterId !== null && isEmptyWithAuto(peer);
+  if (there !== undefined && there.serverId !== null && there.serverId !== own.serverId && !willAdopt) {
     return {
       code: "IDENTITY_CHANGED",
       message:

@@ -1,5 +1,5 @@
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
-import type { LeaderHint, MemberAddress, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+import type { LeaderHint, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import type { Configuration, MemberEntry, Term } from "raft-ts";
 import { serverId } from "raft-ts";
 import type { Answered } from "../group/members/view.js";
@@ -7,15 +7,19 @@ import { formatHostPort } from "../settings/host-port.js";
 import { clusterIdOf, saveRecord } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
-import { checkPeer } from "./check-peer.js";
+import { checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
+import { Founding, hasSameFounders } from "./founding.js";
+import { identityOf, isSame, lists, withUncommitted } from "./member-lists.js";
+import type { Members } from "./member-lists.js";
+import { Standing } from "./standing.js";
+import { Successors, isEmptyWithAuto } from "./successors.js";
+import type { WhyNotReplaced } from "./successors.js";
 
 export interface PeerRefusal {
   readonly code: PeerRefusalCode;
   readonly message: string;
 }
-
-type Members = Pick<NodeRecord, "members" | "membersIndex">;
 
 const NONE: Members = { members: [], membersIndex: 0 };
 
@@ -27,6 +31,9 @@ export interface FormationContext {
   /** Called when the members or their addresses have changed. */
   readonly onMembers: () => void;
   readonly onRemoved: () => void;
+  /** Called before the cluster has formed, when the peers must hear this node's identity again. */
+  readonly onIdentity: () => void;
+  readonly whyNotReplaced: WhyNotReplaced;
 }
 
 /**
@@ -38,6 +45,12 @@ export interface FormationContext {
  * list is stored in node.json and sent in every handshake, so that a joining or outdated node can find the others.
  */
 export class Formation {
+  readonly standing: Standing;
+  /** Whether this server is a voter in the newest configuration that it knows to be committed. */
+  isVoter = false;
+  /** Null without --auto. */
+  readonly #founding: Founding | null;
+  readonly #successors: Successors;
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
   readonly #addressBook: AddressBook;
@@ -51,8 +64,8 @@ export class Formation {
 
   /** The server that answered at each member's address, by name. Answers can arrive before this node's log is open. */
   readonly #answered = new Map<string, Answered>();
-  /** The newest log format that each server supported in its last handshake, by server id. */
-  readonly #logFormats = new Map<string, number>();
+  /** The newest log format that each server supported in its last handshake, and whether it had --auto, by server id. */
+  readonly #abilities = new Map<string, { readonly logFormat: number; readonly isAuto: boolean }>();
   /** The cluster's log format according to the applied entries. Peers that do not support the format are rejected. */
   #logFormat = LOG_FORMAT_BASE;
 
@@ -61,6 +74,10 @@ export class Formation {
     this.#context = context;
     this.#record = record;
     this.#addressBook = new AddressBook(options.initialCluster);
+    this.#founding = options.auto === true ? new Founding(record) : null;
+    this.#successors = new Successors(context.whyNotReplaced);
+    this.standing = new Standing(options.auto === true);
+    this.#abilities.set(record.serverId, { logFormat: context.logFormat, isAuto: options.auto === true });
   }
 
   get record(): NodeRecord {
@@ -71,12 +88,20 @@ export class Formation {
     return this.#record.clusterId !== null;
   }
 
+  /** The only cluster that this node may join, or null. A node that has one never forms a cluster (R31). */
+  get wantedClusterId(): string | null {
+    return this.#options.clusterId ?? this.#record.rejoins ?? null;
+  }
+
+  get isJoining(): boolean {
+    return (
+      this.#record.start === "join" || this.wantedClusterId !== null || this.#founding?.seesCluster === true
+    );
+  }
+
   /** The members of the current configuration. While it is uncommitted, the previous members are included too. */
   get members(): readonly MemberRecord[] {
-    const { members: newer } = this.#uncommitted;
-    if (newer.length === 0) return this.#record.members;
-    const names = new Set(newer.map(({ name }) => name));
-    return [...newer, ...this.#record.members.filter(({ name }) => !names.has(name))];
+    return withUncommitted(this.#record.members, this.#uncommitted.members);
   }
 
   /** The names of the members that have not connected yet, or have not confirmed this node's id. */
@@ -118,7 +143,16 @@ export class Formation {
 
   /** Returns the newest log format that a server supports, or null if it has not connected yet. */
   logFormatOf(id: string): number | null {
-    return id === this.#record.serverId ? this.#context.logFormat : (this.#logFormats.get(id) ?? null);
+    return this.#abilities.get(id)?.logFormat ?? null;
+  }
+
+  runsWithAuto(id: string): boolean {
+    return this.#abilities.get(id)?.isAuto === true;
+  }
+
+  successorOf(name: string): string | null {
+    const member = this.members.find((one) => one.name === name);
+    return member === undefined ? null : this.#successors.of(member);
   }
 
   /** Returns the server that last answered when this node dialled the member, or null. */
@@ -150,17 +184,11 @@ export class Formation {
 
   /** Returns the identity that this node sends in every handshake. */
   identity(): PeerIdentity {
-    const { clusterId, name, serverId: own, members, membersIndex, restored } = this.#record;
+    const { members, round = 0 } = this.#record;
     return {
-      clusterId,
-      name,
-      serverId: own,
-      advertisePeer: formatHostPort(this.#options.advertisePeer),
-      advertiseClient: formatHostPort(this.#options.advertiseClient),
+      ...identityOf(this.#record, this.#options, this.#context.logFormat),
       members: this.#addressBook.asHeard(members),
-      membersIndex,
-      restored: restored?.source ?? null,
-      logFormat: this.#context.logFormat,
+      ...(this.#founding === null ? {} : { auto: { round, nextRound: this.#founding.nextRound } }),
     };
   }
 
@@ -179,12 +207,13 @@ export class Formation {
    * member list learned from peers is ignored. A node replays such old configurations while it catches up.
    */
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
+    const own = serverId(this.#record.serverId);
+    if (isCommitted) this.isVoter = configuration.voters.includes(own);
     const directory = configuration.directory ?? null;
     if (directory === null) {
       this.#forgetUncommitted();
       return;
     }
-    const own = serverId(this.#record.serverId);
     if (isCommitted) {
       this.#removed = new Set(directory.removed);
       if (directory.removed.includes(own)) {
@@ -222,26 +251,52 @@ export class Formation {
    */
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (this.#isReplaced(peer)) this.#context.onRemoved();
-    this.#adopt(peer);
-    const refusal = checkPeer(this, peer);
+    const stranger = otherCluster(this, peer);
+    if (stranger === null) this.#adopt(peer);
+    // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
+    if (stranger === null && this.#founding?.metCluster(this.#record, peer) === true) return null;
+    const refusal = stranger ?? this.#check(peer, address);
     if (refusal !== null) {
+      if (!this.formed && peer.clusterId !== null) this.standing.refusedCluster(refusal);
       // The peer may have restarted with a different member list, which voids its earlier confirmation.
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
       return refusal;
     }
-    this.#logFormats.set(peer.serverId, peer.logFormat);
+    this.#abilities.set(peer.serverId, { logFormat: peer.logFormat, isAuto: peer.auto !== undefined });
     if (address !== null) {
       const { advertiseClient: client, serverId: id } = peer;
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });
     }
     this.#remember(peer);
     this.#locate(peer, address);
-    const { name, serverId: own } = this.#record;
-    if (peer.members.some((known) => known.name === name && known.serverId === own)) {
+    if (this.formed) return null;
+    if (this.#founding === null ? lists(peer, this.#record) : hasSameFounders(this.#record, peer))
       this.#confirmedBy.add(peer.name);
-    }
-    if (!this.formed) this.#formWhenComplete();
+    this.#formWhenComplete();
     return null;
+  }
+
+  /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
+  #check(peer: PeerIdentity, address: string | null): PeerRefusal | null {
+    const refusal = checkPeer(this, peer);
+    if (this.formed) {
+      const member = this.members.find(({ name }) => name === peer.name);
+      const isSuccessor = refusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
+      // A learner may be too far behind to tell the empty server what happens next.
+      return isSuccessor && this.isVoter && member !== undefined
+        ? this.#successors.meet(peer, member, address)
+        : refusal;
+    }
+    if (this.#founding === null || peer.clusterId !== null) return refusal;
+    const { nextRound } = this.#founding;
+    const verdict = this.#founding.metFounder(this.#record, peer, refusal);
+    const renewed = this.#founding.renewed(this.#record);
+    if (renewed !== null) {
+      this.#save(renewed);
+      this.#confirmedBy.clear();
+    }
+    if (renewed !== null || this.#founding.nextRound !== nextRound) this.#context.onIdentity();
+    return verdict;
   }
 
   /** Learns addresses from a peer that dialled this node by mistake, as happens when two members swap addresses. */
@@ -268,10 +323,14 @@ export class Formation {
 
   /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */
   #adopt(peer: PeerIdentity): void {
-    const { clusterId, membersIndex, name, serverId: own, start } = this.#record;
+    const { clusterId, membersIndex, start } = this.#record;
     const { members } = peer;
-    if (peer.clusterId === null || !members.some((known) => known.name === name && known.serverId === own))
+    if (peer.clusterId === null || !lists(peer, this.#record)) return;
+    if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
+      // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).
+      if (peer.auto !== undefined && hasSameFounders(this.#record, peer)) this.#form();
       return;
+    }
     // An initial member normally forms the cluster with the other initial members. If the cluster's membership has
     // already changed, some of them may be gone, so this node joins like a new one.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
@@ -317,35 +376,23 @@ export class Formation {
       ),
     });
     this.#context.onMembers();
+    const isComplete = this.#record.members.every(({ serverId: id }) => id !== null);
+    if (this.#founding !== null && !this.formed && isComplete) this.#context.onIdentity();
   }
 
   #formWhenComplete(): void {
-    if (this.#record.start === "join" || this.missing.length > 0) return;
-    this.#save({ ...this.#record, clusterId: clusterIdOf(this.#record) });
+    if (!this.isJoining && this.missing.length === 0 && this.#founding?.hasGivenUp(this.#record) !== true)
+      this.#form();
+  }
+
+  #form(): void {
+    this.#save({ ...this.#record, start: "init", clusterId: clusterIdOf(this.#record) });
     this.#context.onFormed();
   }
 
   #save(record: NodeRecord): void {
     saveRecord(this.#options.dataDir, record);
+    if (record.clusterId !== this.#record.clusterId) this.standing.clear();
     this.#record = record;
   }
-}
-
-function isSame(one: Members, other: Members): boolean {
-  return (
-    one.membersIndex === other.membersIndex && JSON.stringify(one.members) === JSON.stringify(other.members)
-  );
-}
-
-export function memberAddresses({ members }: Formation): MemberAddress[] {
-  return members.flatMap(({ client, name, serverId: id, witness }) =>
-    client === null || id === null || witness ? [] : [{ name, client }],
-  );
-}
-
-export function whyNotFormed({ missing, record }: Formation): string {
-  const { members, name, start } = record;
-  if (start === "init") return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
-  const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
-  return `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
 }

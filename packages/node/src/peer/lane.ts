@@ -38,7 +38,7 @@ export interface LaneOptions {
   readonly identity: () => PeerIdentity;
   /** Checks the peer's welcome. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;
-  readonly onRefused: (code: string) => void;
+  readonly onRefused: (code: string, message: string) => void;
   readonly onUp: (peer: PeerAcceptance) => void;
   /** Handles the frames that follow the welcome. If it throws, the connection is closed (C6). */
   readonly onFrame?: (bytes: Buffer) => void;
@@ -182,7 +182,7 @@ export class LaneConnection {
       const welcome = decodePeerWelcome(data);
       if (!welcome.accepted) {
         this.#refused(socket, welcome.message);
-        this.#options.onRefused(welcome.code);
+        this.#options.onRefused(welcome.code, welcome.message);
         return;
       }
       const refusal = this.#options.meet(welcome);

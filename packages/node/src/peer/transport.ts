@@ -167,10 +167,10 @@ export class PeerTransport {
   }
 
   /**
-   * Repeats every handshake once the cluster has formed. The earlier handshakes had no cluster id, so the peers ignore
-   * all frames on those connections (R25).
+   * Repeats every handshake, because this node's identity has changed. In particular, peers ignore all frames on a
+   * connection whose handshake had no cluster id (R25).
    */
-  formed(): void {
+  greetAgain(): void {
     for (const [name, link] of this.#links) {
       link.serverId = this.#committedIdOf(name);
       for (const lane of LANES) link.lanes[lane].redial();
@@ -313,7 +313,8 @@ export class PeerTransport {
       logger,
       identity: () => this.#identity(),
       meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
-      onRefused: (code) => {
+      onRefused: (code, message) => {
+        formation.standing.refusedBy(member.name, { code, message });
         if (code === "REMOVED") onRemoved();
       },
     };

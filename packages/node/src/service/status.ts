@@ -3,6 +3,7 @@ import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
 import type { Authority } from "../auth/authority.js";
 import type { Formation } from "../peer/formation.js";
+import { whyNotFormed } from "../peer/why-not-formed.js";
 import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
 import type { HistoryStatus } from "../group/upkeep/history-monitor.js";
@@ -21,6 +22,8 @@ export interface NodeStatus {
   readonly witness: boolean;
   /** A "failed" node has stopped taking part in the cluster. `failure` gives the reason. */
   readonly role: "leader" | "follower" | "candidate" | "preCandidate" | "forming" | "joining" | "failed";
+  /** Whether this node is a voter in the committed configuration. `/voting` also requires that the node is ready. */
+  readonly voting?: boolean;
   readonly term: number;
   readonly leader: string | null;
   readonly leaderClient: string | null;
@@ -108,7 +111,8 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     pid: process.pid,
     version: VERSION,
     witness: isWitness(record),
-    role: failure !== null ? "failed" : (raft?.role ?? (record.start === "join" ? "joining" : "forming")),
+    role: failure !== null ? "failed" : (raft?.role ?? (formation.isJoining ? "joining" : "forming")),
+    voting: failure === null && formation.isVoter,
     term: raft?.currentTerm ?? 0,
     leader: leader?.name ?? null,
     leaderClient: leader?.address ?? null,
@@ -137,6 +141,12 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     diskFull: !source.space().admits,
     members: formation.members,
   };
+}
+
+export function whyNotServing({ failure, formation, serving }: StatusSource, authority: Authority): string {
+  const report = failure()?.message ?? serving()?.group.healing?.reason ?? null;
+  if (report === null) return whyNotFormed(formation);
+  return `this node does not serve${failure() === null ? " for now" : ""}: ${authority.forAnybody(report)}`;
 }
 
 export function codeOf(failure: Error): string {

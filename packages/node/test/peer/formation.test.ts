@@ -52,6 +52,8 @@ describe("what a node knows of the members (R21, R25)", () => {
       onFormed: () => events.push("formed"),
       onMembers: () => events.push("members"),
       onRemoved: () => events.push("removed"),
+      onIdentity: () => events.push("identity"),
+      whyNotReplaced: () => null,
     });
   }
 

@@ -44,6 +44,7 @@ export interface MemberInfo {
  * - `promote`: makes a learner a voter. It is rejected while the learner lags (R22).
  * - `update`: changes the member's peer address.
  * - `remove`: removes a member. `serverId` keeps a delayed request from removing a later member of the same name.
+ * - `replace`: removes the server `serverId`, and keeps its name, address and kind for an empty node.
  */
 export type MembersChange =
   | {
@@ -60,9 +61,16 @@ export type MembersChange =
       readonly name: string;
       readonly serverId: string | null;
       readonly force: boolean;
-    };
+    }
+  | { readonly kind: "replace"; readonly name: string; readonly serverId: string | null };
 
-const CHANGES = ["add", "promote", "update", "remove"] as const satisfies readonly MembersChange["kind"][];
+const CHANGES = [
+  "add",
+  "promote",
+  "update",
+  "remove",
+  "replace",
+] as const satisfies readonly MembersChange["kind"][];
 const WITNESS = 1;
 const LEARNER_ONLY = 2;
 const FORCE = 4;
@@ -77,11 +85,11 @@ export function memberListRequest(id: number, deadlineMs: number, linearizable: 
 
 export function memberChangeRequest(id: number, deadlineMs: number, change: MembersChange): WireRequest {
   const peer = change.kind === "add" || change.kind === "update" ? change.peer : null;
-  const serverId = change.kind === "remove" ? change.serverId : null;
+  const serverId = "serverId" in change ? change.serverId : null;
   const flags =
     change.kind === "add"
       ? (change.witness ? WITNESS : 0) + (change.learnerOnly ? LEARNER_ONLY : 0)
-      : change.kind !== "update" && change.force
+      : "force" in change && change.force
         ? FORCE
         : 0;
   return [
@@ -101,16 +109,22 @@ export function leaderTransferRequest(id: number, deadlineMs: number, to: string
   return [id, Op.leaderTransfer, deadlineMs, to];
 }
 
-const FLAGS_OF = { add: WITNESS + LEARNER_ONLY, promote: FORCE, update: 0, remove: FORCE } as const;
+const FLAGS_OF = {
+  add: WITNESS + LEARNER_ONLY,
+  promote: FORCE,
+  update: 0,
+  remove: FORCE,
+  replace: 0,
+} as const;
 
 /** Decodes the fields after the request header. @throws {RequestFault} */
 export function membersChangeOf(fields: readonly unknown[]): MembersChange {
   const kind = CHANGES[wantCount(fields[3], "the kind of change", CHANGES.length) - 1];
   if (kind === undefined) throw new RequestFault(`the kind of change is 0: 1 to ${CHANGES.length} are known`);
   const name = wantName(fields[4]);
-  const serverId =
-    fields[5] === null || kind !== "remove" ? wantNil(fields[5], "the server's id") : wantServerId(fields[5]);
-  if (kind === "promote" || kind === "remove") wantNil(fields[6], "the peer address");
+  const hasServerId = fields[5] !== null && (kind === "remove" || kind === "replace");
+  const serverId = hasServerId ? wantServerId(fields[5]) : wantNil(fields[5], "the server's id");
+  if (kind !== "add" && kind !== "update") wantNil(fields[6], "the peer address");
   const flags = wantCount(fields[7], "the flags", FLAGS_OF[kind]);
   if ((flags & ~FLAGS_OF[kind]) !== 0)
     throw new RequestFault(`the flags are ${flags}, which ${kind} has not`);
@@ -126,6 +140,8 @@ export function membersChangeOf(fields: readonly unknown[]): MembersChange {
       return { kind, name, peer: wantAddress(fields[6]) };
     case "remove":
       return { kind, name, serverId, force };
+    case "replace":
+      return { kind, name, serverId };
   }
 }
 

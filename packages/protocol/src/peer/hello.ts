@@ -60,6 +60,16 @@ export interface PeerIdentity {
   readonly logFormat: number;
   /** The synced log positions that this node knows of, for itself and other members (R27). Older versions omit them. */
   readonly floors?: readonly LogFloor[];
+  /** Present only if the node runs with --auto. */
+  readonly auto?: FormingRounds;
+}
+
+/** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
+interface FormingRounds {
+  /** The round in which the node has learned its members' ids. */
+  readonly round: number;
+  /** The round to which the node wants to move. It equals `round` unless the node has given up on that round. */
+  readonly nextRound: number;
 }
 
 /** The first message of the dialing node. */
@@ -77,6 +87,8 @@ export type PeerRefusalCode =
   | "WRONG_KIND"
   | "UNKNOWN_MEMBER"
   | "IDENTITY_CHANGED"
+  | "REPLACING"
+  | "NOT_REPLACED"
   | "OLDER_COPY"
   | "WRONG_NODE"
   | "UNSUPPORTED_VERSION";
@@ -129,7 +141,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
-  const { membersIndex, restored, logFormat, floors } = identity;
+  const { membersIndex, restored, logFormat, floors, auto } = identity;
   const wire = members.map((member) => [
     member.name,
     member.serverId,
@@ -137,12 +149,15 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
     member.client,
     member.witness,
   ]);
-  const later = [membersIndex, restored, logFormat, ...(floors === undefined ? [] : [floorsToWire(floors)])];
+  const later: unknown[] = [membersIndex, restored, logFormat];
+  if (floors !== undefined || auto !== undefined) later.push(floorsToWire(floors ?? []));
+  if (auto !== undefined) later.push([auto.round, auto.nextRound]);
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, ...later];
 }
 
 function identityFromWire(fields: readonly unknown[]): PeerIdentity {
-  const [members, membersIndex, restored = null, logFormat = DEFAULT_LOG_FORMAT, floors] = fields.slice(5);
+  const [members, membersIndex, restored = null, logFormat = DEFAULT_LOG_FORMAT, floors, auto] =
+    fields.slice(5);
   if (!Array.isArray(members))
     throw new ProtocolError(`the members are ${describe(members)}: an array is wanted`);
   return {
@@ -156,7 +171,13 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     restored: restored === null ? null : text(restored, "the restored snapshot"),
     logFormat: count(logFormat, "the log's format"),
     ...(floors === undefined ? {} : { floors: floorsFromWire(floors) }),
+    ...(auto === undefined ? {} : { auto: roundsFromWire(auto) }),
   };
+}
+
+function roundsFromWire(value: unknown): FormingRounds {
+  const [round, nextRound] = tuple(value, 2, "the rounds of forming");
+  return { round: count(round, "the round"), nextRound: count(nextRound, "the next round") };
 }
 
 function memberFromWire(value: unknown): PeerMember {

@@ -6,6 +6,7 @@ import { getPage } from "./modules/http.js";
 import type { Page } from "./modules/http.js";
 import type { Product } from "./product.js";
 import { Disk } from "./system/disk.js";
+import { File } from "./system/inodes.js";
 import { Machine } from "./system/machine.js";
 import type { Process } from "./system/process.js";
 import { currentProcess } from "./system/world.js";
@@ -62,7 +63,7 @@ export class SimulatedCluster {
     this.driver = this.newMachine("driver").spawn((error) => world.fail(error));
     const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     for (const [at, name] of names.entries())
-      this.plan(name, { init: true, witness: at >= nodes - witnesses });
+      this.plan(name, { init: settings.auto !== true, witness: at >= nodes - witnesses });
     const members = names.map(
       (name, at) => `${name}=${this.peer(name)}${at >= nodes - witnesses ? "/witness" : ""}`,
     );
@@ -196,6 +197,15 @@ export class SimulatedCluster {
   /** Returns the entries of a directory below the member's data directory. */
   files(name: string, directory = ""): string[] {
     return [...this.machine(name).disk.directory(`${DATA_DIR}/${directory}`).entries.keys()];
+  }
+
+  /** Returns the text of a file below the member's data directory, or null if there is no such file. */
+  read(name: string, path: string): string | null {
+    const file = this.machine(name).disk.find(`${DATA_DIR}/${path}`);
+    if (!(file instanceof File)) return null;
+    const bytes = Buffer.alloc(file.size);
+    file.read(bytes, 0);
+    return bytes.toString();
   }
 
   page(name: string, path: string, headers: Readonly<Record<string, string>> = {}): Promise<Page> {

@@ -3,6 +3,7 @@ import type { NodeStatus } from "@raftkv/node";
 import { seeds } from "../seed.js";
 import { until } from "../until.js";
 import { bundle } from "./bundle.js";
+import type { Patch } from "./bundle.js";
 import { SimulatedCluster } from "./cluster.js";
 import type { SimulatedClusterOptions } from "./cluster.js";
 import { loadProduct } from "./product.js";
@@ -28,7 +29,9 @@ export function formatLine({ atMs, source, text }: Line): string {
  * the cluster, its clients, `until` and `pause`. It must hold for every seed, and `RAFTKV_SEEDS=N` tries N of them.
  */
 export async function simulate(options: SimulatedClusterOptions, test: Test): Promise<void> {
-  const product = await (loading ??= bundle().then(loadProduct));
+  // `npm run mutants whole` plants its bugs through this variable.
+  const patches = JSON.parse(process.env["RAFTKV_TEST_PATCHES"] ?? "[]") as Patch[];
+  const product = await (loading ??= bundle({ patches }).then(loadProduct));
   const count = process.env["RAFTKV_SEEDS"]?.trim() || "1";
   if (!/^[1-9]\d*$/.test(count))
     throw new Error(`RAFTKV_SEEDS is "${count}", but must be a whole number from 1`);

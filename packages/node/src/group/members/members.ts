@@ -16,15 +16,15 @@ import type {
 import type { LogProposal } from "../writes/log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { OUTCOME_UNKNOWN, STOPPING, notLeader, unavailable } from "../../base/refusals.js";
+import { AutomaticChanges } from "./automatic-changes.js";
 import { isSameLease, leasesRefusal } from "./leases.js";
 import type { LeasesChange } from "./leases.js";
-import { LearnerProgress } from "./learner-progress.js";
 import { planOf, removalOf } from "./plan.js";
 import type { Binding } from "./plan.js";
 import { membersOf, viewOf } from "./view.js";
 import type { KnownMembers, MembersView } from "./view.js";
 
-/** The interval at which the leader checks whether a new node can become a learner, or a learner a voter. */
+/** The interval at which the leader looks for an automatic change. */
 const CHECK_MS = 100;
 
 /** Receives the outcome of a membership change or leadership transfer, exactly once. */
@@ -41,6 +41,10 @@ export interface MembersOptions {
   readonly step: (event: RaftEvent<LogProposal>) => void;
   readonly leader: () => LeaderHint | null;
   readonly places: KnownMembers;
+  readonly reaches: (id: ServerId) => boolean;
+  /** How long a server must be silent before an empty one may replace it. Null without --auto. */
+  readonly replaceAfterTicks: number | null;
+  readonly onReplacing: (name: string) => void;
   /** Returns the current log format, or null unless this server leads and no format change is in flight. */
   readonly logFormat: () => number | null;
   /** Returns the newest log format that every member supports, or null if some member is unreachable. */
@@ -72,7 +76,7 @@ interface ActiveRequest extends QueuedRequest {
 
 /**
  * Carries out membership changes and leadership transfers one at a time, and answers a change once it is committed. The
- * leader also makes a newly added node a learner when it connects, and promotes it when it has caught up (R22).
+ * leader also makes the changes that `AutomaticChanges` finds.
  */
 export class Members {
   readonly #options: MembersOptions;
@@ -81,11 +85,12 @@ export class Members {
   /** The requesters that are waiting for the member list. They get it once the configuration is committed. */
   readonly #listers: MembersRequester[] = [];
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
-  readonly #learners = new LearnerProgress();
+  readonly #automatic: AutomaticChanges;
   #nextCheckMs = 0;
 
   constructor(options: MembersOptions) {
     this.#options = options;
+    this.#automatic = new AutomaticChanges(options.places, options.replaceAfterTicks);
   }
 
   change(change: MembersChange, requester: MembersRequester): void {
@@ -112,6 +117,10 @@ export class Members {
   listCommitted(requester: MembersRequester): void {
     this.#listers.push(requester);
     this.#answerListers();
+  }
+
+  whyNotReplaced(name: string, successor: string): string | null {
+    return this.#automatic.whyNotReplaced(name, successor, this.#view(), this.#options.raft.status().leader);
   }
 
   /** Handles a command that the core refused. Returns false if the command did not come from this class. */
@@ -179,9 +188,10 @@ export class Members {
   }
 
   #view(): MembersView {
-    const { logFormat, places, raft } = this.#options;
+    const { logFormat, places, raft, reaches } = this.#options;
     return viewOf(raft.status(), places, {
       lagMax: DEFAULT_RAFT_LIMITS.promotionLagEntriesMax,
+      reaches,
       understands: (id) => (places.logFormatOf(id) ?? 0) >= (logFormat() ?? Infinity),
     });
   }
@@ -373,20 +383,10 @@ export class Members {
     );
   }
 
-  /** Queues one automatic change: making a newly connected node a learner ("bind"), or promoting a learner. */
   #queueAutomaticChange(): void {
-    const view = this.#view();
-    this.#learners.check(view);
-    for (const { id, name, willVote } of view.directory.members) {
-      // A member has no server id until it is bound. It loses the id again if that entry is truncated (R21).
-      const answered = id === null ? this.#options.places.answered(name) : null;
-      const binding: Operation | null = answered === null ? null : { kind: "bind", name, ...answered };
-      const isReady = id !== null && willVote && this.#learners.keepsUp(id);
-      const operation: Operation | null =
-        binding ?? (isReady ? { kind: "promote", name, force: false } : null);
-      if (operation === null || planOf(operation, view).kind !== "change") continue;
-      this.#queue.push({ operation, requester: null, removesItself: false });
-      return;
-    }
+    const operation = this.#automatic.next(this.#view());
+    if (operation === null) return;
+    if (operation.kind === "replace") this.#options.onReplacing(operation.name);
+    this.#queue.push({ operation, requester: null, removesItself: false });
   }
 }

@@ -45,6 +45,8 @@ export function planOf(change: MembersChange | Binding, view: MembersView): Plan
       return entry === null ? notFound(change.name, view) : update(entry, change.peer, view);
     case "remove":
       return remove(change, entry, view);
+    case "replace":
+      return entry === null ? notFound(change.name, view) : replace(entry, change.serverId, view);
   }
 }
 
@@ -131,6 +133,45 @@ function remove({ force, name, serverId }: Remove, entry: MemberEntry | null, vi
     members,
     removed: [...directory.removed, id].slice(-REMOVED_MAX),
   });
+}
+
+/**
+ * Removes a member's server, and leaves the member as if it had just been added. Both happen in one configuration entry,
+ * so every later leader binds the new server and promotes it, as it would for any added member (R30).
+ */
+function replace(entry: MemberEntry, serverId: string | null, view: MembersView): Plan {
+  const { configuration, directory } = view;
+  const { id, name } = entry;
+  if (serverId === null || directory.removed.some((removed) => removed === serverId)) return DONE;
+  if (id !== serverId) return notFound(name, view);
+  const votes = roleOf(configuration, id) === "voter";
+  if (view.isAlive(id) && view.reaches(id)) {
+    // A repeated request must not remove the new server while it is catching up.
+    if (!votes && entry.willVote) return DONE;
+    return refused("MEMBER_EXISTS", `${name} is running, as server ${id}: stop it before you replace it`);
+  }
+  const refusal = obstacleToReplacing(entry, view);
+  if (refusal !== null) return { kind: "refused", refusal };
+  const vacant = { ...entry, id: null, client: null, willVote: votes || entry.willVote };
+  const removed = [...directory.removed, id].slice(-REMOVED_MAX);
+  return changeTo([{ kind: "remove", id }], { ...replaced(directory, vacant), removed });
+}
+
+/** Returns why the cluster cannot spare this member's vote for the time of a replacement, or null if it can. */
+export function obstacleToReplacing({ id, name }: MemberEntry, view: MembersView): RequestRefusal | null {
+  const { configuration, directory } = view;
+  if (roleOf(configuration, id) !== "voter") return null;
+  const joining = directory.members.find((one) => one.willVote && roleOf(configuration, one.id) !== "voter");
+  if (joining !== undefined) {
+    const message = `${joining.name} must get its vote before ${name} is replaced: start ${joining.name} if it is down, or remove it`;
+    return { code: "MEMBER_LAGS", message };
+  }
+  // Only the witnesses are checked. A leader has a live majority, and removing a silent voter cannot take it away.
+  const voters = configuration.voters.filter((voter) => voter !== id);
+  const risk = riskOf(voters, witnesses(view), true, view);
+  if (risk === null) return null;
+  const message = `without ${name}, ${risk}. Add a member with data under a new name, and remove ${name} once that member votes`;
+  return { code: "QUORUM_AT_RISK", message };
 }
 
 /** Returns the change by which a leader removes itself. The leader stays until the change is committed (§4.2.2). */

@@ -24,6 +24,10 @@ export interface KnownMembers {
   member(id: string): { readonly client: string | null } | null;
   /** Returns the server that last answered at the named member's address, or null. */
   answered(name: string): Answered | null;
+  /** Returns the id of the empty server with --auto that is answering at the member's recorded address, or null. */
+  successorOf(name: string): string | null;
+  /** Whether the server ran with --auto at its last handshake. */
+  runsWithAuto(id: string): boolean;
   /** Returns the address that a server advertises, or null if there is no sign that it has moved. */
   runsAt(id: string): string | null;
   /** Returns the newest log format that a server announced in its last handshake, even if it is not a member yet. */
@@ -42,6 +46,8 @@ export interface MembersView {
   readonly progressOf: (id: ServerId) => ProgressStatus | null;
   /** Whether the server has responded within the last election timeout. */
   isAlive(id: ServerId): boolean;
+  /** Whether the server is this one, or this one has a connection to it. */
+  reaches(id: ServerId): boolean;
   /** Whether the server is known to support the current log format. */
   understands(id: ServerId): boolean;
   lagOf(id: ServerId): number;
@@ -51,7 +57,7 @@ export interface MembersView {
 export function viewOf(
   status: RaftStatus,
   places: KnownMembers,
-  { lagMax, understands }: Pick<MembersView, "lagMax" | "understands">,
+  { lagMax, reaches, understands }: Pick<MembersView, "lagMax" | "reaches" | "understands">,
 ): MembersView {
   const { configuration, id: own, lastIndex, progress, role } = status;
   const byId = new Map(progress.map((one) => [one.id, one]));
@@ -61,6 +67,7 @@ export function viewOf(
     configuration,
     directory: directoryOf(configuration, places),
     lagMax,
+    reaches,
     understands,
     lastIndex,
     progressOf: (id) => byId.get(id) ?? null,

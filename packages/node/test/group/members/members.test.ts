@@ -87,9 +87,14 @@ function over(
       entries: () => [],
       member: () => null,
       answered: (name) => answered.get(name) ?? null,
+      successorOf: () => null,
+      runsWithAuto: () => false,
       runsAt: () => null,
       logFormatOf: () => formats.met,
     },
+    reaches: () => true,
+    replaceAfterTicks: null,
+    onReplacing: () => undefined,
     onConfiguration: () => undefined,
   });
 }

@@ -128,8 +128,12 @@ export class Disk {
   }
 
   rename(from: string, to: string): void {
-    if (dirname(from) !== dirname(to)) throw new Error("the simulated disk renames only within a directory");
-    this.directory(dirname(from)).change([basename(to), this.get(from)], [basename(from), null]);
+    const [source, target] = [this.directory(dirname(from)), this.directory(dirname(to))];
+    const [added, inode] = [basename(to), this.get(from)];
+    if (source === target) return source.change([added, inode], [basename(from), null]);
+    // Each directory is synced on its own, so a power loss may undo either half of this rename.
+    target.change([added, inode]);
+    source.change([basename(from), null]);
   }
 
   /** Returns the first directory that was created, as `mkdir` does. */

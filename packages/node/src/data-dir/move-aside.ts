@@ -1,0 +1,72 @@
+import { existsSync, readdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import type { NodeOptions } from "../settings/options.js";
+import { syncDirectory } from "./durable-file.js";
+import {
+  createDirectory,
+  membersAtStart,
+  newRecord,
+  readRecord,
+  recordPath,
+  saveRecord,
+} from "./identity.js";
+
+// The data directory is often a mount point, and may hold certificates, so the node's files are moved one by one into
+// a subdirectory. The caller must hold the directory lock.
+
+const PREFIX = "damaged-";
+const STAYS = new Set(["LOCK", "lost+found"]);
+
+function retiredPath(dataDir: string): string {
+  return join(dataDir, "node.json.damaged");
+}
+
+/** Gives up the server's identity. This comes first, because the server must never start with a part of its log (R25). */
+export function beginMoveAside(dataDir: string): void {
+  renameSync(recordPath(dataDir), retiredPath(dataDir));
+  syncDirectory(dataDir);
+}
+
+export function isMovingAside(dataDir: string): boolean {
+  return existsSync(retiredPath(dataDir));
+}
+
+/**
+ * Moves the old server's files away, and creates a new server that may join only the same cluster. After a crash, the
+ * next start calls this function again.
+ * @returns the directory that holds the old files.
+ */
+export function finishMoveAside(options: NodeOptions): string {
+  const { dataDir, name } = options;
+  const { clusterId, serverId } = readRecord(dataDir, retiredPath(dataDir));
+  const aside = join(dataDir, `${PREFIX}${serverId}`);
+  createDirectory(aside);
+  if (!existsSync(recordPath(dataDir))) {
+    for (const part of ["wal", "groups"])
+      moveContents(join(dataDir, part), join(aside, part), `${PREFIX}${serverId}`);
+    const record = newRecord(name, membersAtStart(options), { start: "join" });
+    saveRecord(dataDir, clusterId === null ? record : { ...record, rejoins: clusterId });
+  }
+  renameSync(retiredPath(dataDir), join(aside, "node.json"));
+  syncDirectory(aside);
+  syncDirectory(dataDir);
+  return aside;
+}
+
+/** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`. */
+function moveContents(from: string, to: string, fallback: string): void {
+  if (!existsSync(from)) return;
+  const names = readdirSync(from).filter((name) => !STAYS.has(name) && !name.startsWith(PREFIX));
+  const moveTo = (target: string): void => {
+    createDirectory(target);
+    for (const name of names) renameSync(join(from, name), join(target, name));
+    syncDirectory(target);
+  };
+  try {
+    moveTo(to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EXDEV") throw error;
+    moveTo(join(from, fallback));
+  }
+  syncDirectory(from);
+}

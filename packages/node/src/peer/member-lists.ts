@@ -1,0 +1,58 @@
+import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
+import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
+import { formatHostPort } from "../settings/host-port.js";
+import type { NodeOptions } from "../settings/options.js";
+
+export type Members = Pick<NodeRecord, "members" | "membersIndex">;
+
+export function isSame(one: Members, other: Members): boolean {
+  return (
+    one.membersIndex === other.membersIndex && JSON.stringify(one.members) === JSON.stringify(other.members)
+  );
+}
+
+/** Whether the peer has stored this server's id under its name. */
+export function lists({ members }: PeerIdentity, { name, serverId }: NodeRecord): boolean {
+  return members.some((known) => known.name === name && known.serverId === serverId);
+}
+
+/**
+ * Adds the committed members to those of an uncommitted configuration. A server stays listed until its removal or
+ * replacement is committed, because that entry may be truncated, even by this very server as the next leader (R21).
+ */
+export function withUncommitted(
+  committed: readonly MemberRecord[],
+  newer: readonly MemberRecord[],
+): readonly MemberRecord[] {
+  if (newer.length === 0) return committed;
+  const before = ({ name }: MemberRecord): MemberRecord | undefined =>
+    committed.find((one) => one.name === name);
+  const isReplaced = (member: MemberRecord): boolean =>
+    member.serverId === null && typeof before(member)?.serverId === "string";
+  return [
+    ...newer.map((member) => (isReplaced(member) ? (before(member) ?? member) : member)),
+    ...committed.filter(({ name }) => !newer.some((member) => member.name === name)),
+  ];
+}
+
+/** Returns the part of a handshake that comes from node.json and the settings. */
+export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: number): PeerIdentity {
+  const { clusterId, members, membersIndex, name, restored, serverId } = record;
+  return {
+    clusterId,
+    name,
+    serverId,
+    advertisePeer: formatHostPort(options.advertisePeer),
+    advertiseClient: formatHostPort(options.advertiseClient),
+    members,
+    membersIndex,
+    restored: restored?.source ?? null,
+    logFormat,
+  };
+}
+
+export function memberAddresses({ members }: Pick<NodeRecord, "members">): MemberAddress[] {
+  return members.flatMap(({ client, name, serverId: id, witness }) =>
+    client === null || id === null || witness ? [] : [{ name, client }],
+  );
+}

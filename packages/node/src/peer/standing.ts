@@ -1,0 +1,71 @@
+import { performance } from "@raftkv/protocol/timers";
+import type { NodeRecord } from "../data-dir/identity.js";
+
+/** A refused connection is dialled again within 1.5 s, so a refusal that has not been repeated by then is over. */
+const FRESH_MS = 3_000;
+/** A node with --auto counts as waiting for this long, because elections and new rounds of forming refuse it briefly. */
+const PATIENCE_MS = 5_000;
+/** No member has this name. */
+const ITSELF = "";
+
+export interface Refused {
+  readonly code: string;
+  readonly message: string;
+  /** Whether the cluster is expected to accept this node without anybody's help. */
+  readonly isWaiting: boolean;
+}
+
+/** Remembers the other members' recent refusals of this node, so that its probes can report them. */
+export class Standing {
+  readonly #isAuto: boolean;
+  readonly #refusals = new Map<string, Omit<Refused, "isWaiting"> & { readonly atMs: number }>();
+  #patientUntilMs = 0;
+
+  constructor(isAuto: boolean) {
+    this.#isAuto = isAuto;
+  }
+
+  refusedBy(name: string, { code, message }: Omit<Refused, "isWaiting">): void {
+    const atMs = performance.now();
+    if (code === "REPLACING" || this.#fresh().length === 0) this.#patientUntilMs = atMs + PATIENCE_MS;
+    this.#refusals.set(name, { code, message, atMs });
+  }
+
+  /** Notes that this node, which has no cluster yet, has itself refused a member of a cluster. */
+  refusedCluster(refusal: Omit<Refused, "isWaiting">): void {
+    this.refusedBy(ITSELF, refusal);
+  }
+
+  clear(): void {
+    this.#refusals.clear();
+  }
+
+  /** Returns the refusal that keeps this node out of its cluster, or null. */
+  of(record: NodeRecord): Refused | null {
+    const refusals = this.#fresh().filter(({ code }) => this.#counts(code, record));
+    // A member stays in its cluster even if a minority of the others has been wiped or misconfigured.
+    if (record.clusterId !== null && refusals.length * 2 <= record.members.length) return null;
+    // The cluster's own verdict says more than the refusal of another empty node.
+    const refusal =
+      refusals.find(({ code }) => code === "REPLACING") ??
+      refusals.find((one) => one === this.#refusals.get(ITSELF)) ??
+      refusals.find(({ code }) => code === "NOT_REPLACED" || code === "WRONG_KIND") ??
+      refusals[0];
+    if (refusal === undefined) return null;
+    const isWaiting = this.#isAuto && performance.now() < this.#patientUntilMs;
+    return { code: refusal.code, message: refusal.message, isWaiting };
+  }
+
+  #fresh(): Omit<Refused, "isWaiting">[] {
+    return [...this.#refusals.values()].filter(({ atMs }) => performance.now() - atMs < FRESH_MS);
+  }
+
+  #counts(code: string, { clusterId, start }: NodeRecord): boolean {
+    // These two refusals are about the node that sends them.
+    if (code === "WRONG_NODE" || code === "OLDER_COPY") return false;
+    // A member gets this refusal from a wiped peer, which no longer has the id that the member knows.
+    if (clusterId !== null) return code !== "IDENTITY_CHANGED";
+    // A node with --join may be started before it is added, and even before the cluster has formed.
+    return this.#isAuto || start === "init" || (code !== "UNKNOWN_MEMBER" && code !== "WRONG_CLUSTER");
+  }
+}

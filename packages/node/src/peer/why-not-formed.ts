@@ -1,0 +1,22 @@
+import type { Formation } from "./formation.js";
+import type { Refused } from "./standing.js";
+
+/** Members tell a node with --auto what happens next. For any other node, the remedy is added here. */
+export function whyRefused(formation: Formation, { code, message }: Refused): string {
+  const { name, serverId } = formation.record;
+  const refused = `this node is not accepted as a member: ${message}`;
+  if (code !== "IDENTITY_CHANGED" || formation.runsWithAuto(serverId)) return refused;
+  return `${refused}. If ${name} has lost its data, run \`raftkv member replace ${name}\`, and start it empty with --join`;
+}
+
+/** Returns what a node without a cluster is waiting for, and what an operator can do about it. */
+export function whyNotFormed(formation: Formation): string {
+  const { isJoining, missing, record, standing, wantedClusterId } = formation;
+  const refusal = standing.of(record);
+  const { members, name } = record;
+  if (refusal !== null) return whyRefused(formation, refusal);
+  if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
+  if (!isJoining) return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
+  const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
+  return `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
+}

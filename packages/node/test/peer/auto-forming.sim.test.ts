@@ -1,0 +1,126 @@
+import { byTier, until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { AMPLE_MS, AUTO, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
+import { codeOf } from "../support/code-of.js";
+
+const OPTIONS = { settings: AUTO };
+
+async function clusterIds(cluster: SimulatedCluster): Promise<(string | null)[]> {
+  return (await cluster.statuses()).map(({ clusterId }) => clusterId);
+}
+
+describe("forming a cluster with --auto (R31)", () => {
+  it("resumes a cluster whose nodes restart with the same settings", () =>
+    simulate(OPTIONS, async (cluster, { clusterId, members }) => {
+      await (await cluster.connect()).put("k", "v");
+      for (const name of cluster.names) cluster.kill(name);
+      expect(await cluster.start()).to.deep.include({ clusterId, members });
+      expect((await (await cluster.connect()).get("k"))?.text()).to.equal("v");
+    }));
+
+  it("forms none until all listed members answer, and then a new and empty one", () =>
+    simulate(OPTIONS, async (cluster, { clusterId }) => {
+      await (await cluster.connect()).put("k", "v");
+      cluster.wipe("n3");
+      restartEmpty(cluster, "n1", "n2");
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, null]);
+      expect(await probe(cluster, "n1", "/health")).to.match(/^200 /);
+      expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*waiting for .*n3/);
+      expect(await cluster.start("n3"))
+        .to.include({ keys: 0 })
+        .and.not.include({ clusterId });
+    }));
+
+  it("forms no second cluster and takes no write when two of three are wiped", () =>
+    simulate(OPTIONS, async (cluster, { clusterId, members, name }) => {
+      const wiped = cluster.others(name);
+      restartEmpty(cluster, ...wiped);
+      await pause(AMPLE_MS);
+      for (const one of cluster.names) {
+        const put = async () =>
+          (await cluster.connect({ endpoints: [cluster.endpoint(one)], timeoutMs: 500 })).put("k", "v");
+        expect(await codeOf(put()), one).to.not.equal("none");
+        expect(await probe(cluster, one, "/ready"), one).to.match(/^503 .*force-new-cluster/);
+        expect(await probe(cluster, one, "/health"), one).to.match(
+          one === name ? /^200 / : /^503 .*"refused"/,
+        );
+      }
+      expect(await clusterIds(cluster)).to.have.members([clusterId, null, null]);
+      expect(await cluster.status(name)).to.deep.include({ members });
+      expect(cluster.world.lines.some(({ text }) => /^warn.*force-new-cluster/.test(text))).to.equal(true);
+    }));
+
+  it("forms none with --cluster-id when all are wiped, until that setting is removed", () =>
+    simulate(OPTIONS, async (cluster, { clusterId }) => {
+      for (const name of cluster.names) cluster.configure(name, { clusterId: clusterId ?? "" });
+      restartEmpty(cluster, "n1");
+      await allVote(cluster);
+      // One node with the setting is enough.
+      for (const name of ["n2", "n3"]) cluster.configure(name, { clusterId: undefined });
+      for (const last of ["n1", "n2"]) {
+        cluster.configure(last, { clusterId: clusterId ?? "" });
+        cluster.configure("n3", { clusterId: last === "n1" ? undefined : (clusterId ?? "") });
+        restartEmpty(cluster, ...cluster.names);
+        await pause(AMPLE_MS);
+        expect(await clusterIds(cluster)).to.deep.equal([null, null, null]);
+        expect(await probe(cluster, "n2", "/ready")).to.match(/^503 .*restore a backup/);
+      }
+      for (const name of cluster.names) cluster.kill(name);
+      for (const name of cluster.names) cluster.configure(name, { clusterId: undefined });
+      expect((await cluster.start()).clusterId).to.not.equal(clusterId);
+    }));
+
+  it("neither resumes nor joins a cluster other than that of --cluster-id", () =>
+    simulate(OPTIONS, async (cluster, { members, name }) => {
+      const [other = ""] = cluster.others(name);
+      cluster.kill(other);
+      cluster.configure(other, { clusterId: "0".repeat(32) });
+      expect(await cluster.failureOf(other)).to.include({
+        code: "BAD_CONFIGURATION",
+        setting: "--cluster-id",
+      });
+      restartEmpty(cluster, other);
+      await pause(AMPLE_MS);
+      expect(await probe(cluster, other, "/health")).to.match(/^503 .*WRONG_CLUSTER/);
+      expect(await cluster.leader()).to.deep.include({ members });
+    }));
+
+  it("ends with one cluster of three voters, whichever step of forming a wipe interrupts", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { world } = cluster;
+      const stride = byTier(4, 1);
+      // A step is a new version of some node.json. Forming is over when all three have opened their logs.
+      const records = (): string[] => cluster.names.map((name) => cluster.read(name, "node.json") ?? "");
+      const isOver = (): boolean => records().every((record) => /"begun": ?true/.test(record));
+      for (let steps = 1 + world.random.below(stride), wasOver = false; !wasOver; steps += stride) {
+        const from = world.lines.length;
+        restartEmpty(cluster, ...cluster.names);
+        for (let step = 0; step < steps && !isOver(); step += 1) {
+          const before = records().join();
+          await until("a node takes a step", () => records().join() !== before, { everyMs: 1 });
+        }
+        wasOver = isOver();
+        const victim = world.random.pick(cluster.names);
+        restartEmpty(cluster, victim);
+        await allVote(cluster);
+        expect(new Set(await clusterIds(cluster)).size, `after ${steps} steps`).to.equal(1);
+        const lines = world.lines.slice(from).map(({ text }) => text);
+        const terms = lines.flatMap((text) => /^info: leader in term (\d+),/.exec(text)?.[1] ?? []);
+        expect(terms, "a term has one leader").to.deep.equal([...new Set(terms)]);
+      }
+    }));
+
+  it("starts over if a founder is wiped while the others wait for a third", () =>
+    simulate(OPTIONS, async (cluster) => {
+      cluster.wipe("n3");
+      restartEmpty(cluster, "n1", "n2");
+      await until("n1 knows n2", async () => (await cluster.status("n1")).members[1]?.serverId !== null);
+      restartEmpty(cluster, "n2");
+      cluster.launch("n3");
+      await allVote(cluster);
+      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+    }));
+});
