@@ -38,6 +38,7 @@ data=/var/lib/raftkv/$name
 [ -x $raftkv ] || fail "there is no $raftkv: install the raftkv command on this machine first"
 command -v systemctl >/dev/null || fail "this machine has no systemd: run \`raftkv node start --config raftkv.yaml\` under its supervisor"
 if [ ! -e "$settings" ]; then
+  [ ! -e "$folder/data" ] || fail "$folder/data holds this node's data: stop the node, move that to $data, and give it to the user raftkv"
   # The check fails on a machine that lacks the node's address, before anything has changed there.
   $raftkv node start --config "$folder/raftkv.yaml" --data-dir "$data" --check >/dev/null
 elif [ ! -e "$certificates/ca.pem" ]; then

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { wholeCertificates } from "@raftkv/node/files";
 import { CLIENT_FILES } from "../connect/client-folder.js";
 import { usageError } from "../errors.js";
 import { readTextFile } from "../input/text-file.js";
@@ -54,10 +55,19 @@ export function readMembers(directory: string): Promise<readonly Machine[]> {
   return reading(path, () => parseMachines(readTextFile(path).replaceAll(/#.*/g, "")));
 }
 
+/** OpenSSL's errors are cryptic, so a damaged file is detected before OpenSSL sees it. */
+function readCertificate(path: string): string {
+  return wholeCertificates(Buffer.from(readTextFile(path))).toString();
+}
+
 function openAuthority(directory: string): Promise<Authority> {
   const folder = join(directory, CA.folder);
-  const read = (name: string): string => readTextFile(join(folder, name));
-  return reading(`the CA in ${folder}`, () => Authority.open({ cert: read(CA.cert), key: read(CA.key) }));
+  return reading(`the CA in ${folder}`, () => {
+    const key = readTextFile(join(folder, CA.key));
+    if (!/-----BEGIN (?:EC )?PRIVATE KEY-----/.test(key))
+      throw new Error(`${CA.key} must be a private key in PEM, without a passphrase`);
+    return Authority.open({ cert: readCertificate(join(folder, CA.cert)), key });
+  });
 }
 
 /** Creates the directory, with a new CA, a folder for each member, and a client folder for the user root. */
@@ -128,7 +138,7 @@ export async function renew({ directory, lifetimeMs }: Target, names: readonly s
   const renewed: Issued[] = [];
   for (const { kind, name, path } of all) {
     if (names.length > 0 && !names.includes(name)) continue;
-    const cert = await reading(path, () => authority.renew(readTextFile(path), lifetimeMs));
+    const cert = await reading(path, () => authority.renew(readCertificate(path), lifetimeMs));
     files.set(path, cert);
     renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));
   }
