@@ -278,18 +278,18 @@ export class Formation {
 
   /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
   #check(peer: PeerIdentity, address: string | null): PeerRefusal | null {
-    const refusal = checkPeer(this, peer);
+    const checked = checkPeer(this, peer);
     if (this.formed) {
       const member = this.members.find(({ name }) => name === peer.name);
-      const isSuccessor = refusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
+      const isSuccessor = checked?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
       // A learner may be too far behind to tell the empty server what happens next.
       return isSuccessor && this.isVoter && member !== undefined
         ? this.#successors.meet(peer, member, address)
-        : refusal;
+        : checked;
     }
-    if (this.#founding === null || peer.clusterId !== null) return refusal;
+    if (this.#founding === null || peer.clusterId !== null) return checked;
     const { nextRound } = this.#founding;
-    const verdict = this.#founding.metFounder(this.#record, peer, refusal);
+    const verdict = this.#founding.metFounder(this.#record, peer, checked);
     const renewed = this.#founding.renewed(this.#record);
     if (renewed !== null) {
       this.#save(renewed);
