@@ -145,9 +145,10 @@ export function requireOneCluster(rows: readonly NodeRow[], wanted: string | nul
     );
 }
 
-/** Probes only these endpoints, and briefly, for a command that any one of them can serve. */
+/** Probes only these endpoints, for a command that any of them can serve. If there are several, each gets little time. */
 export function askNodes(endpoints: readonly Endpoint[], question: Question): Promise<readonly NodeRow[]> {
-  const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, WHICH_CLUSTER_MS) };
+  const limitMs = endpoints.length > 1 ? WHICH_CLUSTER_MS : Infinity;
+  const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, limitMs) };
   return Promise.all(endpoints.map(async (one) => rowOf(one, await askNode(one.address, brief))));
 }
 

@@ -39,6 +39,7 @@ async function history(context: Context, argv: HistoryOptions): Promise<ExitCode
     const rows = await askNodes(endpoints, access);
     requireAccess(rows);
     requireOneCluster(rows, namedCluster(argv, context.env));
+    for (const { endpoint, reason } of rows) if (reason !== null) why = `${endpoint}: ${reason}`;
     const members = rows.filter(({ status }) => status?.witness === false);
     const leaders = members.filter(({ status }) => status?.role === "leader");
     for (const { endpoint, name } of new Set([...leaders, ...members])) {
