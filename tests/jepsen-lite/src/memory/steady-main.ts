@@ -79,7 +79,11 @@ function judge(name: string, samples: readonly Sample[]): boolean {
 
 async function check(settings: Settings): Promise<boolean | number> {
   if (!existsSync("/proc/self/status")) return skipped("a process's memory is read from Linux's /proc");
-  const nodes = await planCluster({ ...AS_DEPLOYED, flags: ["--auto", "--history-keep-ms", settings.keep] });
+  const nodes = await planCluster({
+    ...AS_DEPLOYED,
+    auto: true,
+    flags: ["--history-keep-ms", settings.keep],
+  });
   const watched = nodes.names.map((name) => ({ name, pid: nodes.spawn(name), samples: [] as Sample[] }));
   await nodes.settled();
   const sampling = setInterval(() => {
