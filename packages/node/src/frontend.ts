@@ -10,6 +10,7 @@ import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { NativeDispatcher } from "./native/dispatcher.js";
 import { forwardedRequests } from "./native/forwarded-requests.js";
 import { NativeListener } from "./native/listener.js";
+import { Relays } from "./native/relays.js";
 import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
@@ -66,9 +67,9 @@ export class Frontend {
   readonly watches: Watches;
   readonly forwarding: Forwarding;
   readonly service: Service;
+  readonly native: NativeListener;
   readonly #frontend: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
-  readonly #native: NativeListener;
   readonly #protocols: readonly Protocol[];
   readonly #rootReset: RootReset;
   #metrics: MetricsListener | null = null;
@@ -130,7 +131,9 @@ export class Frontend {
     this.watches = watches;
     this.#frontend = frontend;
     this.#dispatcher = dispatcher;
-    this.#native = new NativeListener({ address, dispatcher, scheduler, traffic: frontend.traffic });
+    const leader = (): LeaderHint | null => group()?.leader ?? null;
+    const relays = new Relays({ address, name: options.name, leader, laneTo: frontend.forwardLane });
+    this.native = new NativeListener({ address, dispatcher, relays, scheduler, traffic: frontend.traffic });
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     const node = new NodeService({
       ...service,
@@ -150,7 +153,7 @@ export class Frontend {
     const { address } = this;
     const { listenMetrics = null, statusAccess = "anybody" } = this.#frontend.options;
     const bound = await address.listen(
-      this.#native,
+      this.native,
       this.#protocols.flatMap(({ handler }) => handler ?? []),
     );
     if (listenMetrics !== null) {
@@ -166,11 +169,11 @@ export class Frontend {
   }
 
   membersChanged(): void {
-    this.#native.tellMembers(memberAddresses(this.#frontend.formation));
+    this.native.tellMembers(memberAddresses(this.#frontend.formation));
   }
 
   leaderChanged(leader: LeaderHint | null, leads: boolean): void {
-    this.#native.tellLeader(leader);
+    this.native.tellLeader(leader);
     if (!leads) this.admission.leadershipLost(leader);
     this.forwarding.forwarder.leaderChanged(leader);
     for (const protocol of this.#protocols) protocol.leaderChanged?.();
@@ -180,7 +183,7 @@ export class Frontend {
   applied(): void {
     this.watches.applied();
     this.forwarding.applied();
-    this.#native.flush();
+    this.native.flush();
     this.#flushProtocols();
   }
 

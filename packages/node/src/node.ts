@@ -71,6 +71,7 @@ export class Node implements RunningNode {
       formation: this.#formation,
       logger,
       forwarding: () => this.#frontend.forwarding,
+      onRelayed: (...upgrade) => this.#frontend.native.relayed(...upgrade),
       onFrame: (frame) => {
         this.#ticker?.heard();
         if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);

@@ -24,6 +24,8 @@ export const VERSION_OF_SHARED_EVENTS = 2;
 export const VERSION_OF_STREAMS = 3;
 /** The first version in which a node may send warnings. */
 export const VERSION_OF_WARNINGS = 4;
+/** The first version whose nodes relay a connection to the leader. */
+export const VERSION_OF_RELAYS = 4;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;

@@ -39,8 +39,7 @@ export class Channel {
       ticket: () => logins?.ticket ?? null,
       roomAgain: () => dispatcher.schedule(),
     };
-    const dial: Dial = (address, clusterId, topology) =>
-      new Connection(address, clusterId, settings, topology, requester);
+    const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester);
     const owner: LeaderFinderOwner = {
       tryAgain: () => {
         onChange();

@@ -10,6 +10,13 @@ import type {
 } from "@raftkv/protocol";
 import type { Connection } from "./connection.js";
 
+export interface DialTarget {
+  readonly address: string;
+  /** The cluster that the node must belong to, or null for any. */
+  readonly clusterId: string | null;
+  readonly isRelayed: boolean;
+}
+
 /** Receives a node's replies and watch events. */
 export interface Requester {
   replied(connection: Connection, replies: readonly Reply[]): void;

@@ -2,14 +2,15 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { LeaderHint } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import type { TopologyListener } from "./connection-listeners.js";
+import type { DialTarget, TopologyListener } from "./connection-listeners.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
 import { splitAddress } from "./endpoint-list.js";
+import { RelayPlanner } from "./relay-planner.js";
 import type { Settings } from "../options/options.js";
 
 /** Starts a connection. The pool sees only its `topology` events, not the replies to requests. */
-export type Dial = (address: string, clusterId: string | null, topology: TopologyListener) => Connection;
+export type Dial = (target: DialTarget, topology: TopologyListener) => Connection;
 
 /** Receives events from the pool as well as from its connections. */
 export interface ConnectionPoolOwner extends TopologyListener {
@@ -26,6 +27,7 @@ export interface ConnectionPoolOwner extends TopologyListener {
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;
+  readonly relays: RelayPlanner;
   /** The caller's endpoint if only one was given, and null otherwise. */
   readonly home: string | null;
   /** The cluster that dialed nodes must belong to, or null until a node has reported it. */
@@ -33,8 +35,8 @@ export class ConnectionPool {
   readonly #settings: Settings;
   readonly #owner: ConnectionPoolOwner;
   readonly #connect: Dial;
-  /** The connections by address, including those that are still connecting. */
-  readonly #connections = new Map<string, Connection>();
+  /** The connections by `keyOf`, including those that are still connecting. */
+  readonly #connections = new Map<string | Connection, Connection>();
   /** The `performance.now()` time before which no further endpoint is dialed in parallel. */
   #nextDialAt = 0;
   /** The connections from `dialAll` that have neither completed the handshake nor failed. */
@@ -48,6 +50,7 @@ export class ConnectionPool {
     this.#owner = owner;
     this.#connect = dial;
     this.endpoints = new Endpoints(settings.endpoints);
+    this.relays = new RelayPlanner(this.endpoints);
     this.home = settings.endpoints.length === 1 ? (settings.endpoints[0] ?? null) : null;
     this.clusterId = settings.clusterId;
   }
@@ -67,8 +70,10 @@ export class ConnectionPool {
     return this.#unanswered.size === 0;
   }
 
-  has(address: string): boolean {
-    return this.#connections.has(address);
+  /** Whether a connection that may reach the leader, directly or through a relay, has not opened yet. */
+  isConnecting({ address }: LeaderHint): boolean {
+    for (const one of this.all) if (!one.isOpen && (one.isRelayed || one.address === address)) return true;
+    return false;
   }
 
   firstOpen(accept: (connection: Connection) => boolean): Connection | null {
@@ -90,7 +95,7 @@ export class ConnectionPool {
     const now = performance.now();
     if (leader !== null && leader.mayAsk) {
       const standby = this.#standby(leader);
-      this.#dropSpare(leader, standby);
+      this.#dropSpare(leader, standby, leader.isRelayed ? hint : null);
       if (this.home !== null && this.#mayDial(this.home, now)) this.#dial(this.home);
       else if (standby === null) this.#dialStandby(leader, now);
     } else if (now >= this.#nextDialAt) {
@@ -100,7 +105,7 @@ export class ConnectionPool {
         this.#dial(address);
       }
     }
-    this.#wakeUp(leader);
+    this.#wakeUp(leader, this.#seekRelay(hint, leader, now));
   }
 
   /** Dials all endpoints at once to learn their clusters. None is dropped before it has answered. */
@@ -112,13 +117,14 @@ export class ConnectionPool {
 
   opened(connection: Connection): void {
     this.#unanswered.delete(connection);
-    this.endpoints.welcomed(connection.address);
+    if (!connection.isRelayed) this.endpoints.welcomed(connection.address);
   }
 
   /** Clears the backoff of a node that has just won an election, since it is evidently alive. */
   elected({ address, name }: LeaderHint): void {
     this.endpoints.resetBackoff(address);
     this.endpoints.get(address).nodeName = name;
+    this.relays.elected();
     this.#nextDialAt = 0;
   }
 
@@ -126,7 +132,8 @@ export class ConnectionPool {
     const { address, welcome } = connection;
     this.#remove(connection);
     this.#unanswered.delete(connection);
-    this.endpoints.failed(address, error);
+    if (connection.isRelayed) this.relays.failed(connection, error);
+    else this.endpoints.failed(address, error);
     if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();
     this.#nextDialAt = 0;
   }
@@ -149,17 +156,27 @@ export class ConnectionPool {
     return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
   }
 
+  /** Starts the dial that relaying needs, if it is due. Returns the time at which the next one is due. */
+  #seekRelay(hint: LeaderHint | null, leader: Connection | null, now: number): number {
+    const next = this.relays.next(hint, leader, this.all);
+    if (next === null || next.at > now) return next?.at ?? Number.POSITIVE_INFINITY;
+    this.relays.dialed(next, now);
+    this.#dial(next.address, next.isRelayed);
+    return Number.POSITIVE_INFINITY;
+  }
+
   #mayDial(address: string, now: number): boolean {
     return !this.#isTaken(address) && this.endpoints.get(address).retryAt <= now;
   }
 
-  #dial(address: string): void {
+  #dial(address: string, isRelayed = false): void {
     // Addresses reported by nodes are unvalidated, and the WebSocket constructor would throw on a bad one (C6).
     if (splitAddress(address) === null) {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
     }
-    this.#connections.set(address, this.#connect(address, this.clusterId, this.#owner));
+    const connection = this.#connect({ address, clusterId: this.clusterId, isRelayed }, this.#owner);
+    this.#connections.set(keyOf(connection), connection);
   }
 
   /** Returns the standby connection, which may still be connecting, or null. */
@@ -167,7 +184,7 @@ export class ConnectionPool {
     let dialling: Connection | null = null;
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection.welcome?.nodeName === leader.welcome?.nodeName) continue;
-      if (connection.isSuperseded) continue;
+      if (connection.isSuperseded || connection.isRelayed) continue;
       if (connection.isOpen) return connection;
       dialling ??= connection;
     }
@@ -185,10 +202,14 @@ export class ConnectionPool {
       this.#isTaken(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
   }
 
-  /** Drops every connection except the leader, the standby, `home`, and those that are still waiting for a reply. */
-  #dropSpare(leader: Connection, standby: Connection | null): void {
+  /**
+   * Drops every connection except the leader, the standby, `home`, and those that are still waiting for a reply.
+   * @param relayed the leader if it is reached through a relay. An attempt at its own address is kept too.
+   */
+  #dropSpare(leader: Connection, standby: Connection | null, relayed: LeaderHint | null): void {
     for (const connection of this.#connections.values()) {
-      if (connection === leader || connection === standby || connection.address === this.home) continue;
+      if (connection === leader || connection === standby || connection.isDirectTo(this.home)) continue;
+      if (relayed !== null && !connection.isOpen && connection.isDirectTo(relayed.address)) continue;
       if (connection.inFlight.size > 0 || this.#unanswered.has(connection)) continue;
       this.#remove(connection);
       this.#owner.left(connection);
@@ -197,12 +218,12 @@ export class ConnectionPool {
   }
 
   /** Removes a connection, and resets the address's backoff if the node ever replied. */
-  #remove({ address, answers }: Connection): void {
-    this.#connections.delete(address);
-    if (answers > 0) this.endpoints.succeeded(address);
+  #remove(connection: Connection): void {
+    this.#connections.delete(keyOf(connection));
+    if (connection.answers > 0 && !connection.isRelayed) this.endpoints.succeeded(connection.address);
   }
 
-  #wakeUp(leader: Connection | null): void {
+  #wakeUp(leader: Connection | null, relayAt: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     const now = performance.now();
@@ -217,6 +238,7 @@ export class ConnectionPool {
     for (const connection of this.#connections.values()) {
       if (!connection.mayAsk) at = Math.min(at, connection.askAgainAt);
     }
+    at = Math.min(at, relayAt);
     if (at === Number.POSITIVE_INFINITY) return;
     this.#timer = setTimeout(
       () => {
@@ -239,4 +261,9 @@ export class ConnectionPool {
       if (connection.askAgainAt <= now) connection.askAgainAt = 0;
     }
   }
+}
+
+/** An address has one direct connection at most, but it can relay to a former leader and to the current one. */
+function keyOf(connection: Connection): string | Connection {
+  return connection.isRelayed ? connection : connection.address;
 }

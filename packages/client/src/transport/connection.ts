@@ -5,6 +5,7 @@ import {
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
   ProtocolError,
+  RELAY_HEADER,
   RaftKvError,
   VERSION_OF_STREAMS,
   decodeHelloAnswer,
@@ -21,7 +22,7 @@ import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
 import { clearTimeout, keepSocketsGoing, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { RawData } from "ws";
-import type { Requester, TopologyListener } from "./connection-listeners.js";
+import type { DialTarget, Requester, TopologyListener } from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
 import type { Settings } from "../options/options.js";
 import type { PendingRequest } from "../requests/pending-request.js";
@@ -35,6 +36,8 @@ const CLOSE_GRACE_MS = 500;
 /** A connection to one node. It handles the handshake, framing and liveness checks. */
 export class Connection {
   readonly address: string;
+  /** Whether the node at `address` was asked to relay the connection. The node that answers is then the leader. */
+  readonly isRelayed: boolean;
   /** The unanswered requests on this socket, by id. The dispatcher removes them. */
   readonly inFlight = new ByNumber<PendingRequest>();
   /** The node's handshake reply, or null until it arrives. */
@@ -76,13 +79,13 @@ export class Connection {
   #login: { readonly id: number; readonly resolve: (reply: Reply | null) => void } | null = null;
 
   constructor(
-    address: string,
-    clusterId: string | null,
+    { address, clusterId, isRelayed }: DialTarget,
     settings: Settings,
     topology: TopologyListener,
     requester: Requester,
   ) {
     this.address = address;
+    this.isRelayed = isRelayed;
     this.#settings = settings;
     this.#topology = topology;
     this.#requester = requester;
@@ -90,6 +93,7 @@ export class Connection {
     keepSocketsGoing();
     this.#socket = new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
       ...secureDial?.(),
+      headers: isRelayed ? { [RELAY_HEADER]: "leader" } : {},
       perMessageDeflate: false,
       autoPong: false,
       maxPayload: settings.maxFrameBytes,
@@ -129,7 +133,7 @@ export class Connection {
     });
     this.#socket.on("unexpected-response", (request, response) => {
       request.destroy();
-      this.fail(refusedUpgrade(response));
+      this.fail(refusedUpgrade(response, isRelayed));
     });
     // This listener is never removed, because an unhandled "error" event would crash the process.
     this.#socket.on("error", (error) => {
@@ -147,6 +151,10 @@ export class Connection {
 
   get isOpen(): boolean {
     return this.welcome !== null && !this.#ended && this.#held === null;
+  }
+
+  isDirectTo(address: string | null): boolean {
+    return !this.isRelayed && this.address === address;
   }
 
   /** Whether requests that need a leader may be sent here. */

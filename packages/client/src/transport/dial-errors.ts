@@ -83,11 +83,14 @@ export function tlsErrorOfAnswer({ statusCode = 0, statusMessage = "" }: HttpAns
   return fault === null ? null : tlsError(fault);
 }
 
-export function refusedUpgrade(answer: HttpAnswer): RaftKvError {
+export function refusedUpgrade(answer: HttpAnswer, isRelayed: boolean): RaftKvError {
   const { statusCode = 0 } = answer;
   // The node accepted the upgrade, but the runtime treated that as an ordinary response.
   if (statusCode === 101 && process.versions["bun"] !== undefined) return unfitRuntime();
   if (statusCode === 503) return new NoRoomError();
+  if (isRelayed && statusCode === 502) return new RaftKvError("UNAVAILABLE", answer.statusMessage ?? "");
+  if (isRelayed && statusCode === 421)
+    return new RaftKvError("UNAVAILABLE", "the leader is too old to serve relayed clients: upgrade it");
   const why =
     statusCode === 421
       ? "this is the node's peer address: use its client address"

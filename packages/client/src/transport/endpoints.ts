@@ -30,11 +30,14 @@ export interface Endpoint {
   isFull: boolean;
   /** Whether dialing this address has failed since the client last lost a working connection. */
   isMissed: boolean;
+  /** Whether a node of the cluster has ever accepted the client at this address. It is null before the first result. */
+  hasAnswered: boolean | null;
 }
 
 /** The known addresses and the results of dialing them. */
 export class Endpoints {
   readonly #byAddress = new Map<string, Endpoint>();
+  #members: readonly MemberAddress[] = [];
 
   constructor(given: readonly string[]) {
     for (const address of given) this.#add(address, true);
@@ -46,12 +49,18 @@ export class Endpoints {
 
   /** Adds the addresses that a node reported. The leader's list (`isWhole`) also removes stale discovered addresses. */
   learn(members: readonly MemberAddress[], isWhole: boolean): void {
+    this.#members = members;
     for (const { client, name } of members) this.get(client).nodeName ??= name;
     if (!isWhole) return;
     const known = new Set(members.map(({ client }) => client));
     for (const { address, given } of this.#byAddress.values()) {
       if (!given && !known.has(address)) this.#byAddress.delete(address);
     }
+  }
+
+  /** Whether the address may be a load balancer's, because it is not the advertised address of exactly one member. */
+  mayBeShared(address: string): boolean {
+    return this.#members.filter(({ client }) => client === address).length !== 1;
   }
 
   failed(address: string, error: RaftKvError): void {
@@ -66,6 +75,7 @@ export class Endpoints {
     }
     endpoint.refusal = PERMANENT_CODES.has(error.code) ? error : null;
     endpoint.isMissed = true;
+    endpoint.hasAnswered ??= false;
   }
 
   /** Called when a working connection is lost. Every address must then fail again before the cluster counts as gone. */
@@ -78,6 +88,7 @@ export class Endpoints {
     const endpoint = this.get(address);
     endpoint.refusal = null;
     endpoint.isFull = false;
+    endpoint.hasAnswered = true;
   }
 
   succeeded(address: string): void {
@@ -151,6 +162,7 @@ export class Endpoints {
       refusal: null,
       isFull: false,
       isMissed: false,
+      hasAnswered: null,
     };
     this.#byAddress.set(address, endpoint);
     if (!given) this.#forgetOldest();

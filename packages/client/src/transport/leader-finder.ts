@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { RaftKvError, VERSION_OF_RELAYS } from "@raftkv/protocol";
 import type {
   EndpointReport,
   ErrorReply,
@@ -55,7 +55,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   get reports(): readonly EndpointReport[] {
-    return this.#pool.endpoints.reports();
+    return this.#pool.endpoints.reports().map((report) => this.#pool.relays.explain(report));
   }
 
   get refusalOfAll(): RaftKvError | null {
@@ -113,7 +113,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     const leader = this.#leaderConnection();
     if (home !== null && home.mayAsk && (leader === null || !home.isLeaderless)) return home;
     if (leader !== null) return leader.mayAsk ? leader : null;
-    if (this.#leader !== null && this.#pool.has(this.#leader.address)) return null; // still connecting
+    if (this.#leader !== null && this.#pool.isConnecting(this.#leader)) return null;
     // No reachable leader is known. Any other node will reply with a leader hint, at the cost of one round trip.
     const current = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
     return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
@@ -147,12 +147,21 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (welcome.clusterId !== "") this.#pool.clusterId = welcome.clusterId;
     this.#pool.opened(connection);
     this.#limits = welcome.limits;
-    const endpoint = this.#pool.endpoints.get(connection.address);
-    endpoint.nodeName = welcome.nodeName;
-    endpoint.said =
-      `node ${welcome.nodeName} answers` + (welcome.leader === null ? ", and knows of no leader" : "");
     connection.isLeaderless = welcome.leader === null;
+    if (!connection.isRelayed) {
+      const endpoint = this.#pool.endpoints.get(connection.address);
+      endpoint.nodeName = welcome.nodeName;
+      endpoint.said =
+        `node ${welcome.nodeName} answers` + (welcome.leader === null ? ", and knows of no leader" : "");
+    }
     this.#learn(welcome.leader, connection);
+    if (connection.isRelayed && welcome.nodeName !== this.#leader?.name) {
+      // An older node ignores the request for a relay, and answers the hello itself.
+      const why =
+        welcome.version < VERSION_OF_RELAYS ? "is too old to relay: upgrade it" : "is not the leader";
+      connection.fail(new RaftKvError("UNAVAILABLE", `node ${welcome.nodeName} ${why}`));
+      return;
+    }
     this.#leaveLeaderless();
     this.membersChanged(connection, welcome.members);
     this.#owner.tryAgain();
@@ -180,8 +189,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   down(connection: Connection, error: RaftKvError): void {
-    if (this.#leader !== null && this.#isLeader(connection, this.#leader)) this.#leader = null;
     this.#pool.lost(connection, error);
+    this.#doubtLeader(connection);
     this.#owner.lost(connection, error);
     this.otherClusters.report();
     const { gone } = this.otherClusters;
@@ -202,6 +211,18 @@ export class LeaderFinder implements ConnectionPoolOwner {
   close(): Promise<void> {
     if (this.#helperTimer !== null) clearTimeout(this.#helperTimer);
     return this.#pool.close();
+  }
+
+  /** Forgets the leader if `lost` was the last way to it. */
+  #doubtLeader(lost: Connection): void {
+    const leader = this.#leader;
+    if (leader === null) return;
+    if (lost.welcome === null) {
+      if (!lost.isRelayed && lost.address !== leader.address) return;
+      // The leader's address has failed, so a relay may be due now.
+      this.seek();
+    } else if (!this.#isLeader(lost, leader)) return;
+    if (this.#leaderConnection() === null && !this.#pool.isConnecting(leader)) this.#leader = null;
   }
 
   /**
@@ -235,7 +256,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
       if (connection === leader || connection === source || !connection.isOpen) continue;
       // The other nodes may have missed the leader change, so their requests are moved. The caller's only endpoint
       // (`home`) is exempt and keeps serving reads, unless it was the old leader (`before`), which may be frozen.
-      if (connection.address === this.#pool.home && connection !== before) continue;
+      if (connection.isDirectTo(this.#pool.home) && connection !== before) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);
     }
@@ -249,18 +270,18 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   #isLeader(connection: Connection, leader: LeaderHint): boolean {
-    // Names are compared too, because a node can have several addresses and needs only one connection.
-    return connection.address === leader.address || connection.welcome?.nodeName === leader.name;
+    // The name decides. A node can have several addresses, and its advertised address can lead to another node.
+    return connection.welcome?.nodeName === leader.name;
   }
 
   #leaderConnection(): Connection | null {
     const leader = this.#leader;
     if (leader === null) return null;
-    // Match by address first and by name second, because a removed member with the leader's name may still be
-    // connected.
+    // The advertised address comes first, because a removed member with the leader's name may still be connected.
     return (
-      this.#pool.firstOpen(({ address }) => address === leader.address) ??
-      this.#pool.firstOpen((connection) => this.#isLeader(connection, leader) && connection.mayAsk)
+      this.#pool.firstOpen((one) => one.isDirectTo(leader.address) && this.#isLeader(one, leader)) ??
+      this.#pool.firstOpen((one) => !one.isRelayed && this.#isLeader(one, leader) && one.mayAsk) ??
+      this.#pool.firstOpen((one) => one.isRelayed && this.#isLeader(one, leader) && one.mayAsk)
     );
   }
 }

@@ -11,6 +11,7 @@ import {
   DEFAULT_LIMITS,
   Op,
   ProtocolError,
+  RELAY_HEADER,
   answerHello,
   decodeClientFrame,
   decodeHello,
@@ -83,6 +84,8 @@ export class FakeNode {
   readonly hellos: Hello[] = [];
   /** TCP connections that were ever made. */
   dialled = 0;
+  /** The connections among them that asked for a relay, which this node ignores. */
+  askedToRelay = 0;
   pings = 0;
   readonly #limits: Limits;
   readonly #answer: FakeNodeOptions["answer"];
@@ -98,6 +101,9 @@ export class FakeNode {
     this.#answer = options.answer;
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     this.#server = options.tls === undefined ? createServer() : createSecureServer(options.tls);
+    this.#server.on("upgrade", ({ headers }) => {
+      if (headers[RELAY_HEADER] !== undefined) this.askedToRelay += 1;
+    });
     this.#server.on("connection", (socket) => {
       this.dialled += 1;
       this.#sockets.add(socket);

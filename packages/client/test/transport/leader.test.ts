@@ -225,7 +225,7 @@ describe("finding the leader", () => {
       await client.get("k");
       await client.put("k", "v");
     }
-    expect(leader.dialled).to.equal(1);
+    expect(leader.dialled - leader.askedToRelay).to.equal(1);
   });
 
   it("when the leader dies, the one that the others name takes over", async () => {

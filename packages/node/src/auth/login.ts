@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { MEMBER_USER } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
+import type { ClientOrigin } from "@raftkv/protocol";
 import { storedName } from "./names.js";
 
 /** The identity behind a request. It holds no permissions; they are looked up for each authorization. */
@@ -46,10 +47,23 @@ export class OwnLogin extends Login {
   }
 }
 
-export function loginOfSocket(socket: Socket): Login {
+export function originOfSocket(socket: Socket): ClientOrigin {
   const subject =
     socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate().subject : undefined;
   // A certificate with several common names yields an array, and identifies no user.
   const name: unknown = subject?.CN;
-  return new Login(socket.remoteAddress ?? "", 0, typeof name === "string" ? storedName(name) : null);
+  return {
+    address: socket.remoteAddress ?? "",
+    port: socket.remotePort ?? 0,
+    isCertified: subject !== undefined,
+    commonName: typeof name === "string" ? name : null,
+  };
+}
+
+export function loginOfOrigin({ address, commonName }: ClientOrigin): Login {
+  return new Login(address, 0, commonName === null ? null : storedName(commonName));
+}
+
+export function loginOfSocket(socket: Socket): Login {
+  return loginOfOrigin(originOfSocket(socket));
 }

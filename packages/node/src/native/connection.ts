@@ -13,10 +13,10 @@ import {
   encodeWarning,
   replyBytes,
 } from "@raftkv/protocol";
-import type { EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
+import type { ClientOrigin, EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
-import { loginOfSocket } from "../auth/login.js";
+import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
 import { isDenial } from "../auth/refusals.js";
 import type { RequestRefusal } from "../base/refusals.js";
@@ -84,12 +84,12 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   /** True while the socket throttle has paused this connection so that others are read first. */
   #isHeld = false;
 
-  constructor(webSocket: WebSocket, socket: Socket, remote: string, host: ConnectionHost) {
+  constructor(webSocket: WebSocket, socket: Socket, origin: ClientOrigin, host: ConnectionHost) {
     this.#host = host;
     this.#webSocket = webSocket;
     this.socket = socket;
-    this.login = loginOfSocket(socket);
-    this.#remote = remote;
+    this.login = loginOfOrigin(origin);
+    this.#remote = `${origin.address}:${origin.port}`;
     this.#keepAlive = new KeepAlive(webSocket, socket);
     this.#outbox = new Outbox(host.dispatcher.limits.frameBytes);
     this.kept = host.address.kept.account();

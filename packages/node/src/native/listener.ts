@@ -1,22 +1,29 @@
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { WebSocketServer } from "ws";
-import type { WebSocket } from "ws";
-import { CLIENT_PATH, CLOSE_GOING_AWAY, encodeMembersNotice } from "@raftkv/protocol";
-import type { LeaderHint, MemberAddress } from "@raftkv/protocol";
+import {
+  CERTIFICATE_REFUSED,
+  CLIENT_PATH,
+  CLOSE_GOING_AWAY,
+  RELAY_HEADER,
+  encodeMembersNotice,
+} from "@raftkv/protocol";
+import type { ClientOrigin, LeaderHint, MemberAddress } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
+import { originOfSocket } from "../auth/login.js";
 import type { ClientTraffic } from "../metrics/client-traffic.js";
 import type { ClientAddress, UpgradeHandler } from "../net/client-address.js";
-import { remoteOf } from "../net/connection-gate.js";
-import { refuseUpgrade } from "../net/refuse-upgrade.js";
+import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
 import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
 import type { NativeDispatcher } from "./dispatcher.js";
+import type { Relays } from "./relays.js";
 
 export interface NativeListenerOptions {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
+  readonly relays: Relays;
   readonly scheduler: RequestScheduler;
   readonly traffic: ClientTraffic;
 }
@@ -24,6 +31,7 @@ export interface NativeListenerOptions {
 /** Accepts the native protocol's WebSocket connections, and sends their replies once per event-loop turn. */
 export class NativeListener implements UpgradeHandler {
   readonly #address: ClientAddress;
+  readonly #relays: Relays;
   readonly #sockets: WebSocketServer;
   readonly #host: ConnectionHost;
   readonly #greeted = new Set<ClientConnection>();
@@ -32,6 +40,7 @@ export class NativeListener implements UpgradeHandler {
 
   constructor(options: NativeListenerOptions) {
     this.#address = options.address;
+    this.#relays = options.relays;
     this.#host = {
       ...options,
       onGreeted: (connection) => this.#admit(connection),
@@ -57,20 +66,28 @@ export class NativeListener implements UpgradeHandler {
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (request.url !== CLIENT_PATH) {
       this.#address.turnAway("the upgrade is not for the client protocol", socket);
-      refuseUpgrade(socket, "HTTP/1.1 404 Not Found\r\nconnection: close\r\n\r\n");
-    } else if (this.#address.hasRoom) {
-      const remote = remoteOf(socket);
-      this.#sockets.handleUpgrade(request, socket, head, (ws) => this.#connected(ws, socket, remote));
-    } else {
-      this.#address.turnAway("too many clients", socket);
-      refuseUpgrade(
-        socket,
-        "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n",
-      );
+      refuseWithStatus(socket, "404 Not Found");
+    } else if (this.#hasRoomFor(socket)) {
+      const isRelayed =
+        request.headers[RELAY_HEADER] !== undefined && this.#relays.take(request, socket, head);
+      if (!isRelayed) this.#accept(request, socket, head, originOfSocket(socket));
+    }
+  }
+
+  /** Accepts a client whose connection another member relays to this node's peer address (C13). */
+  relayed(request: IncomingMessage, socket: Socket, head: Buffer, origin: ClientOrigin): void {
+    // The relaying member may admit clients without a certificate, and must not become a way around this node's check.
+    if (this.#address.gate.wantsCertificates && !origin.isCertified) {
+      this.#address.turnAway("a relayed client has shown no certificate", socket);
+      refuseWithStatus(socket, `403 ${CERTIFICATE_REFUSED}none was shown`);
+    } else if (this.#hasRoomFor(socket)) {
+      this.#address.gate.adopt(socket);
+      this.#accept(request, socket, head, origin);
     }
   }
 
   tellLeader(leader: LeaderHint | null): void {
+    this.#relays.leaderChanged();
     for (const connection of this.#greeted) connection.tellLeader(leader);
   }
 
@@ -88,6 +105,7 @@ export class NativeListener implements UpgradeHandler {
 
   goAway(reason: string): Promise<unknown> {
     this.flush();
+    this.#relays.close();
     const closed = [...this.#sockets.clients].map((socket) => {
       // A paused socket would never read the client's close frame.
       socket.resume();
@@ -101,12 +119,22 @@ export class NativeListener implements UpgradeHandler {
     for (const socket of this.#sockets.clients) socket.terminate();
   }
 
-  #connected(webSocket: WebSocket, socket: Socket, remote: string): void {
-    const connection = new ClientConnection(webSocket, socket, remote, this.#host);
-    this.#address.monitored.add(connection);
-    webSocket.on("close", () => {
-      this.#address.monitored.delete(connection);
-      this.#greeted.delete(connection);
+  /** Refuses the upgrade and returns false if the node has too many clients. */
+  #hasRoomFor(socket: Socket): boolean {
+    if (this.#address.hasRoom) return true;
+    this.#address.turnAway("too many clients", socket);
+    refuseUpgrade(socket, "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\nretry-after: 1\r\n\r\n");
+    return false;
+  }
+
+  #accept(request: IncomingMessage, socket: Socket, head: Buffer, origin: ClientOrigin): void {
+    this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      const connection = new ClientConnection(webSocket, socket, origin, this.#host);
+      this.#address.monitored.add(connection);
+      webSocket.on("close", () => {
+        this.#address.monitored.delete(connection);
+        this.#greeted.delete(connection);
+      });
     });
   }
 

@@ -114,6 +114,16 @@ export class ConnectionGate {
     return this.#waiting.size;
   }
 
+  get wantsCertificates(): boolean {
+    return this.#options.wantsCertificates;
+  }
+
+  /** Counts an upgraded connection from another address as waiting for its hello. */
+  adopt(socket: Socket): void {
+    this.#withoutHttp.add(socket);
+    this.#entered(socket);
+  }
+
   admitted(socket: Duplex): void {
     this.#waiting.delete(socket);
   }

@@ -22,3 +22,8 @@ export function refuseUpgrade(socket: Duplex, response: string | Buffer): void {
   socket.once("finish", () => socket.destroy());
   socket.end(response);
 }
+
+/** @param status the status code and the reason phrase. */
+export function refuseWithStatus(socket: Duplex, status: string): void {
+  refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
+}

@@ -8,13 +8,16 @@ import {
   PEER_VERSION_MAX,
   PEER_VERSION_MIN,
   ProtocolError,
+  RELAYED_HEADER,
+  RELAY_PATH,
   decodePeerHello,
+  decodeRelayed,
   encodePeerRefusal,
   encodePeerWelcome,
   isMemberName,
   withHead,
 } from "@raftkv/protocol";
-import type { PackedFrame, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+import type { ClientOrigin, PackedFrame, PeerHello, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { Periodic } from "../pace/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
@@ -23,7 +26,7 @@ import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
 import { listen } from "../net/listen.js";
 import type { Logger } from "../log-lines/logger.js";
-import { refuseUpgrade } from "../net/refuse-upgrade.js";
+import { refuseWithStatus } from "../net/refuse-upgrade.js";
 import { RepeatedLines } from "../log-lines/repeated-lines.js";
 import type { LiveCertificates } from "../net/tls/live-certificates.js";
 
@@ -67,6 +70,8 @@ export interface AcceptorOptions {
   readonly onGreeted: (peer: PeerHello) => void;
   /** Handles a frame from an accepted peer. If it throws, the connection is closed (C6). */
   readonly onFrame: (peer: PeerHello, bytes: Buffer, back: ReplyChannel) => void;
+  /** Takes over the upgrade of a client whose connection a member relays (C13). */
+  readonly onRelayed: (request: IncomingMessage, socket: Socket, head: Buffer, client: ClientOrigin) => void;
   readonly onPing: (peer: PeerHello, data: Buffer) => void;
   /** Called when this peer's last connection of one kind ("lane", such as control or bulk) has closed. */
   readonly onLost: (peer: PeerHello) => void;
@@ -82,6 +87,7 @@ export class PeerAcceptor {
   /** Counts open connections per peer and lane. A new one often arrives before the old one is known to be dead. */
   readonly #open = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
+  readonly #relayed = new Set<Socket>();
   #checkTimer: Periodic | null = null;
   #cutCount = 0;
   #refused = 0;
@@ -143,6 +149,7 @@ export class PeerAcceptor {
   async close(): Promise<void> {
     this.#checkTimer?.stop();
     for (const socket of this.#sockets.clients) socket.terminate();
+    for (const socket of this.#relayed) socket.destroy();
     this.#sockets.close();
     this.#gate.close();
     this.#lines.close();
@@ -159,15 +166,31 @@ export class PeerAcceptor {
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const said = request.headers[PEER_NAME_HEADER]?.toString() ?? null;
-    if (request.url !== PEER_PATH) {
-      refuseUpgrade(socket, `HTTP/1.1 ${MISDIRECTED} Misdirected Request\r\nconnection: close\r\n\r\n`);
+    if (request.url === RELAY_PATH) {
+      this.#acceptRelayed(request, socket, head);
+    } else if (request.url !== PEER_PATH) {
+      refuseWithStatus(socket, `${MISDIRECTED} Misdirected Request`);
     } else if (said !== null && !isMemberName(said)) {
-      refuseUpgrade(socket, "HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n");
+      refuseWithStatus(socket, "400 Bad Request");
     } else {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) =>
         this.#connected(webSocket, socket, said),
       );
     }
+  }
+
+  /** Only a member of this cluster may vouch for a client, as only a member may forward a user's write (R25). */
+  #acceptRelayed(request: IncomingMessage, socket: Socket, head: Buffer): void {
+    const relayed = decodeRelayed(request.headers[RELAYED_HEADER]?.toString() ?? "");
+    const { clusterId, members } = this.#options.identity();
+    if (relayed?.clusterId !== clusterId || !members.some(({ serverId }) => serverId === relayed.serverId)) {
+      this.#refused += 1;
+      refuseWithStatus(socket, "502 the leader does not know the relaying node as a member");
+      return;
+    }
+    this.#gate.admitted(socket);
+    this.#relayed.add(socket.once("close", () => this.#relayed.delete(socket)));
+    this.#options.onRelayed(request, socket, head, relayed.client);
   }
 
   /** @param said the peer's name from the upgrade request, or null if the peer's version does not send its name. */

@@ -1,8 +1,12 @@
+import type { Socket } from "node:net";
 import { PEER_VERSION_OF_FORWARD } from "@raftkv/protocol";
 import type { PackedFrame } from "@raftkv/protocol";
+import { parseHostPort } from "../settings/host-port.js";
 import type { ReplyChannel } from "./acceptor.js";
 import { LaneConnection } from "./lane.js";
 import type { Dialling } from "./member-lane.js";
+import { dialRelay } from "./relay-dial.js";
+import type { RelayedUpgrade } from "./relay-dial.js";
 
 /** A node's handlers for both directions of the `forward` lane. If a handler throws, the connection is closed (C6). */
 export interface ForwardEnds {
@@ -56,6 +60,12 @@ export class ForwardLane {
 
   send(frame: PackedFrame): boolean {
     return this.#connection?.send(frame) ?? false;
+  }
+
+  /** Opens a separate connection for one relayed client. Returns null while the control lane is down. */
+  relay(upgrade: RelayedUpgrade): Socket | null {
+    const address = parseHostPort(this.#found?.address ?? "");
+    return address === null ? null : dialRelay(address, this.#dialling, upgrade);
   }
 
   /** Records that the control lane is connected to `address`, with this version of the peer protocol. */

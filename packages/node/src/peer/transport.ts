@@ -27,6 +27,7 @@ import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
+import type { AcceptorOptions } from "./acceptor.js";
 import { ForwardLane } from "./forward-lane.js";
 import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
@@ -47,6 +48,7 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly formation: Formation;
   readonly logger: Logger;
   readonly forwarding: () => ForwardEnds;
+  readonly onRelayed: AcceptorOptions["onRelayed"];
   readonly onFrame: (frame: PeerFrame) => void;
   readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
   /** Called when a peer's control connection to this node has closed. */
@@ -116,6 +118,7 @@ export class PeerTransport {
         if (peer.lane === "forward") transportOptions.forwarding().onCalls(bytes, back);
         else this.#received(peer, bytes);
       },
+      onRelayed: transportOptions.onRelayed,
       onPing: (peer, data) => {
         const watermark = decodeFloorPing(peer.serverId, data);
         if (watermark !== null && formation.member(peer.serverId) !== null) this.#watermarks.heard(watermark);

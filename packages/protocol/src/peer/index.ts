@@ -38,6 +38,15 @@ export {
   type PeerMessage,
   type WirePeerMessage,
 } from "./messages.js";
+export {
+  RELAYED_HEADER,
+  RELAY_HEADER,
+  RELAY_PATH,
+  decodeRelayed,
+  encodeRelayed,
+  type ClientOrigin,
+  type Relayed,
+} from "./relay.js";
 export { encodeStateHash, type StateHashMessage } from "./state-hash.js";
 export { encodeClockMessage, type ClockMessage } from "./clock.js";
 export { encodeSurveyMessage, type SurveyMessage, type SurveyResponse } from "./survey.js";

@@ -1,5 +1,6 @@
 import type { Argv } from "yargs";
 import { NEMESES } from "./nemeses/all.js";
+import { hasHaproxy } from "./network/one-address.js";
 import { WORKLOADS } from "./workloads/all.js";
 
 /** Churn is not a scheduled fault. It selects small limits that apply for the whole run. */
@@ -11,6 +12,8 @@ export interface RunArguments {
   readonly nemeses: readonly string[];
   readonly seed: number;
   readonly nodes: number;
+  /** Whether the clients reach the cluster only through one address of haproxy. */
+  readonly oneAddress?: boolean;
   readonly pauseMs: number;
   /** The minimum number of answers per minute for each workload. */
   readonly floor: number;
@@ -58,7 +61,8 @@ export function commandOf(run: RunArguments): string {
     chosen.join() === all.join() ? "all" : chosen.length === 0 ? "none" : chosen.join(",");
   return (
     `npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
-    `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}`
+    `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}` +
+    (run.oneAddress === true ? " --one-address" : "")
   );
 }
 
@@ -79,6 +83,11 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
         .option("workload", text("which load, with commas between; all run at once", "all"))
         .option("nemesis", text("what goes wrong, with commas between", "all"))
         .option("nodes", text("3 or 5", "3"))
+        .option("one-address", {
+          type: "boolean",
+          default: false,
+          describe: "the clients reach the nodes only through haproxy, which deals connections in turn",
+        })
         .option("seed", {
           type: "string",
           requiresArg: true,
@@ -94,6 +103,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
     (values) => {
       const nodes = parseNumber("nodes", values.nodes, 3, 5);
       if (nodes === 4) throw new Error("--nodes is 3 or 5");
+      if (values.oneAddress && !hasHaproxy()) throw new Error("--one-address needs haproxy on the PATH");
       run({
         timeMs: parseTime(values.time),
         workloads:
@@ -102,6 +112,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
             : parseNames("workload", values.workload, KNOWN_WORKLOADS, false),
         nemeses: parseNames("nemesis", values.nemesis, ALL_NEMESES, true),
         nodes,
+        oneAddress: values.oneAddress,
         seed:
           values.seed === undefined
             ? 1 + Math.floor(Math.random() * 1_000_000)

@@ -89,6 +89,7 @@ export async function record(
     dir: join(dir, NODES),
     disk,
     nodes,
+    oneAddress: arguments_.oneAddress === true,
     shim,
     env: { ...settings, ...env },
   });

@@ -1,3 +1,4 @@
+export { addBalancer, deadAddress } from "./balancer.js";
 export { ROOT, bundle, misfitOf } from "./bundle.js";
 export type { Bundle, Patch } from "./bundle.js";
 export { CLIENT_PORT, DATA_DIR, PEER_PORT, SimulatedCluster } from "./cluster.js";

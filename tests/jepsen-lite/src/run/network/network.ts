@@ -66,6 +66,11 @@ export class Network {
     return this.#node(name).clientDoor.address;
   }
 
+  /** Connects a client to the node, under the faults of the node's client link. */
+  takeClient(name: string, inner: Socket): void {
+    this.#node(name).clients.take(inner);
+  }
+
   /** Sets the quality of traffic from `from` to `to`, whichever of the two opened the connection. */
   setPeer(from: string, to: string, quality: Partial<Quality>): void {
     this.#peer(from, to).set("there", quality);

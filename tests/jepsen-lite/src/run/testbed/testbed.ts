@@ -10,12 +10,15 @@ import type { Loss } from "../../power-loss/disk.js";
 import { MemberChanges } from "./member-changes.js";
 import { WallClocks } from "./wall-clocks.js";
 import { Network } from "../network/network.js";
+import { OneAddress } from "../network/one-address.js";
 
 export interface TestbedOptions {
   readonly nodes: number;
   /** The directory for data and logs. The caller is responsible for deleting it. */
   readonly dir: string;
   readonly env: NodeJS.ProcessEnv;
+  /** Whether `endpoints` has only the address of haproxy. */
+  readonly oneAddress?: boolean;
   /** The compiled power-loss shim, or null for ordinary disks. */
   readonly shim: string | null;
   /** The file system for the data directories, or null to keep them in `dir`. The caller unmounts it. */
@@ -50,6 +53,7 @@ export class Testbed {
   #switchedOff: readonly string[] = [];
   readonly #broken = new AbortController();
   #closed = false;
+  #front: OneAddress | null = null;
   readonly #disks = new Map<string, PowerLossDisk>();
   readonly #shim: string | null;
   readonly #small: SmallFileSystem | null;
@@ -78,13 +82,17 @@ export class Testbed {
       env,
       envOf: (name) => ({ ...its().#disks.get(name)?.env(), ...its().clocks.env(name, env["NODE_OPTIONS"]) }),
       peerAddress: (name) => its().network.peerAddress(name),
-      advertised: (name) => its().network.clientAddress(name),
+      advertised: (name) => its().#front?.advertised(name) ?? its().network.clientAddress(name),
       logOf: (name) => join(dir, `${name}.log`),
     });
     const cluster = new Testbed(options, processes);
     later.cluster = cluster;
     try {
       for (const name of cluster.names) await cluster.#place(name, null);
+      if (options.oneAddress === true)
+        cluster.#front = await OneAddress.open(dir, nodes, (at, inner) =>
+          cluster.network.takeClient(cluster.names[at % cluster.names.length] as string, inner),
+        );
       for (const name of cluster.names) cluster.start(name);
       await processes.reach("a leader", () => cluster.leader());
     } catch (error) {
@@ -115,7 +123,7 @@ export class Testbed {
   }
 
   get endpoints(): string[] {
-    return this.names.map((name) => this.endpoint(name));
+    return this.names.map((name) => this.#front?.address ?? this.endpoint(name));
   }
 
   /** Returns the node's proxied client address. */
@@ -264,6 +272,7 @@ export class Testbed {
     // Cancel all pending waits.
     this.#broken.abort();
     await this.processes.close();
+    await this.#front?.close();
     await this.network.close();
   }
 

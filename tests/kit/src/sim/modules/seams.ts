@@ -1,5 +1,6 @@
 // Everything that simulated code can reach outside of itself. Lint checks the product's imports against these tables.
 import { isIP, isIPv6 } from "node:net";
+import { Socket } from "../system/socket.js";
 import * as fsPromises from "./fs-promises.js";
 import * as fs from "./fs.js";
 import * as http from "./http.js";
@@ -27,6 +28,13 @@ export const PURE = [
 // oxlint-disable-next-line typescript/no-extraneous-class -- the product needs only an operand for `instanceof`
 class Unused {}
 
+/** A node opens a bare connection only to relay a client. */
+function connect({ host, port }: { readonly host: string; readonly port: number }): Socket {
+  const socket = Socket.connect(host, port);
+  socket.lane = "relay";
+  return socket.once("connect", () => ((socket.peer as Socket).lane = "relay"));
+}
+
 export const STAND_INS: Readonly<Record<string, object>> = {
   "node:async_hooks": { AsyncLocalStorage },
   "node:child_process": {},
@@ -36,12 +44,12 @@ export const STAND_INS: Readonly<Record<string, object>> = {
   "node:http": http,
   "node:http2": http2,
   "node:https": {},
-  "node:net": { isIP, isIPv6 },
+  "node:net": { connect, isIP, isIPv6 },
   "node:os": os,
   "node:perf_hooks": { performance: timers.performance },
   "node:timers": timers,
   "node:timers/promises": timers.promises,
-  "node:tls": { Server: Unused, TLSSocket: Unused },
+  "node:tls": { Server: Unused, TLSSocket: Unused, connect: Unused },
   // A machine runs one process at a time, so every lock on a file is granted.
   "fs-native-extensions": { tryLock: () => true },
   level: { Level },

@@ -18,8 +18,8 @@ export interface Impairment {
 
 export interface Listener {
   readonly machine: Machine;
-  /** Returns the server's end of a new connection. */
-  accept(remote: Socket): Socket;
+  /** Returns the server's end of a new connection, or null to refuse it. */
+  accept(remote: Socket): Socket | null;
 }
 
 /** The links between the machines. */

@@ -182,8 +182,8 @@ export class Socket extends EventEmitter {
 
   #meetListener(): void {
     const listener = this.owner.world.network.listeners.get(`${this.remoteAddress}:${this.remotePort}`);
-    if (listener === undefined) return this.#receive("refused");
-    this.peer = listener.accept(this);
+    this.peer = listener?.accept(this) ?? null;
+    if (this.peer === null) return this.#receive("refused");
     this.peer.peer = this;
     this.peer.#send("connected");
   }

@@ -1,7 +1,7 @@
 import { drawMs, last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 
-export const LANES = ["control", "bulk", "snapshot", "forward"];
+export const LANES = ["control", "bulk", "snapshot", "forward", "relay"];
 
 type Link = readonly [from: string, to: string, lane: string | null];
 

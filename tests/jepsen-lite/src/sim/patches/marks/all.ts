@@ -5,6 +5,7 @@ import { DISK_MARKS } from "./disks.js";
 import { FORWARDING_MARKS } from "./forwarding.js";
 import type { Mark } from "./mark.js";
 import { READ_MARKS } from "./reads.js";
+import { RELAY_MARKS } from "./relays.js";
 import { SNAPSHOT_MARKS } from "./snapshots.js";
 import { STATE_MARKS } from "./state.js";
 import { UPKEEP_MARKS } from "./upkeep.js";
@@ -12,6 +13,7 @@ import { UPKEEP_MARKS } from "./upkeep.js";
 export const MARKS: readonly Mark[] = [
   ...FORWARDING_MARKS,
   ...CLIENT_MARKS,
+  ...RELAY_MARKS,
   ...READ_MARKS,
   ...STATE_MARKS,
   ...UPKEEP_MARKS,

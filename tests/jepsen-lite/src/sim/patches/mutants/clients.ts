@@ -2,6 +2,8 @@ import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const DISPATCHER = "client/src/requests/dispatcher.ts";
+const FINDER = "client/src/transport/leader-finder.ts";
+const PLANNER = "client/src/transport/relay-planner.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("C1", "a write without a session is resent after its connection broke", DISPATCHER, [
@@ -49,5 +51,22 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("C1", "a short deadline waits for the timer of a longer one", "client/src/requests/timeouts.ts", [
     "if (item.dueAt < this.#armedFor)",
     "if (this.#timer === null)",
+  ]),
+  mutant("C13", "any node at the leader's advertised address counts as the leader", FINDER, [
+    "one.isDirectTo(leader.address) && this.#isLeader(one, leader)",
+    "one.isDirectTo(leader.address)",
+  ]),
+  mutant(
+    "C13",
+    "the watches of a relay are not moved when the relay breaks",
+    "client/src/transport/channel.ts",
+    [
+      "dispatcher.lost(connection, error);\n",
+      "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
+    ],
+  ),
+  mutant("C13", "a relay to a former leader keeps the client from asking for another", PLANNER, [
+    "one.isRelayed && !one.isOpen",
+    "one.isRelayed",
   ]),
 ];

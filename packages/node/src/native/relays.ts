@@ -1,0 +1,209 @@
+import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
+import type { LeaderHint } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import { originOfSocket } from "../auth/login.js";
+import type { ClientAddress } from "../net/client-address.js";
+import type { MonitoredConnection } from "../net/connection-monitor.js";
+import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
+import type { ForwardLane } from "../peer/forward-lane.js";
+
+/** The limit keeps a crowd of clients from evicting the members' own handshakes at the leader's peer address. */
+const DIALING_MAX = 16;
+const UPGRADED = "HTTP/1.1 101";
+
+export interface RelaysOptions {
+  readonly address: ClientAddress;
+  readonly name: string;
+  readonly leader: () => LeaderHint | null;
+  readonly laneTo: (member: string) => ForwardLane | null;
+}
+
+/**
+ * Relays the connections of clients that cannot reach the leader (C13). This node copies bytes and reads no frame, so
+ * the leader authenticates, limits and serves a relayed client as it does any other.
+ */
+export class Relays {
+  readonly #options: RelaysOptions;
+  readonly #all = new Set<Relay>();
+  /** The relays that the leader has not answered yet, oldest first. The first `DIALING_MAX` of them are dialing. */
+  readonly #unanswered = new Set<Relay>();
+
+  constructor(options: RelaysOptions) {
+    this.#options = options;
+  }
+
+  /** Takes the upgrade of a client that asks for the leader. Returns false if this node is the leader itself. */
+  take(request: IncomingMessage, socket: Socket, head: Buffer): boolean {
+    const { address, laneTo, leader, name } = this.#options;
+    const to = leader()?.name;
+    if (to === name) return false;
+    if (to === undefined) refuseWithStatus(socket, `502 node ${name} knows of no leader`);
+    else if (address.admit(socket)) {
+      address.gate.admitted(socket);
+      const upgrade = { client: originOfSocket(socket), key: request.headers["sec-websocket-key"] ?? "" };
+      const relay: Relay = new Relay(socket, head, {
+        address,
+        failure: `502 node ${name} does not reach the leader ${to}`,
+        dial: () => laneTo(to)?.relay(upgrade) ?? null,
+        onAnswered: () => this.#answered(relay),
+        onEnded: () => {
+          this.#all.delete(relay);
+          address.monitored.delete(relay);
+          this.#answered(relay);
+        },
+      });
+      this.#all.add(relay);
+      address.monitored.add(relay);
+      if (this.#unanswered.add(relay).size <= DIALING_MAX) relay.dial();
+    } else socket.destroy();
+    return true;
+  }
+
+  /** Refuses the clients that still wait for the former leader, which may never answer, so that they ask again. */
+  leaderChanged(): void {
+    for (const relay of this.#unanswered) relay.refuse();
+  }
+
+  /** Destroys all relays. A close frame cannot be sent, because the copied bytes may end in the middle of a frame. */
+  close(): void {
+    for (const relay of this.#all) relay.drop();
+  }
+
+  #answered(relay: Relay): void {
+    if (!this.#unanswered.delete(relay)) return;
+    let dialing = 0;
+    for (const next of this.#unanswered) {
+      next.dial();
+      dialing += 1;
+      if (dialing === DIALING_MAX) return;
+    }
+  }
+}
+
+interface RelayOptions {
+  readonly address: ClientAddress;
+  /** The HTTP status for a client whose upgrade does not reach the leader. */
+  readonly failure: string;
+  /** Returns null while this node has no connection to the leader. */
+  readonly dial: () => Socket | null;
+  readonly onAnswered: () => void;
+  /** Called when both sockets have closed. */
+  readonly onEnded: () => void;
+}
+
+/** One client's connection, and the connection to the leader that continues it. */
+class Relay implements MonitoredConnection {
+  readonly #client: Socket;
+  readonly #head: Buffer;
+  readonly #options: RelayOptions;
+  #leader: Socket | null = null;
+  #state: "queued" | "dialing" | "copying" | "over" = "queued";
+  #openSockets = 0;
+  #bytesRead = 0;
+  #movedAtMs = performance.now();
+
+  constructor(client: Socket, head: Buffer, options: RelayOptions) {
+    this.#client = client;
+    this.#head = head;
+    this.#options = options;
+    this.#own(client);
+  }
+
+  get unsentBytes(): number {
+    return this.#client.writableLength;
+  }
+
+  get partialBytes(): number {
+    return this.#leader?.writableLength ?? 0;
+  }
+
+  dial(): void {
+    if (this.#state !== "queued") return;
+    this.#state = "dialing";
+    const { address, dial, onAnswered } = this.#options;
+    // The second socket counts as a client too, because the limit on clients guards the file descriptors (C7).
+    if (!address.hasRoom) {
+      address.turnAway("too many clients", this.#client);
+      return this.refuse("503 Too Many Connections");
+    }
+    const leader = dial();
+    if (leader === null) return this.refuse();
+    this.#leader = leader;
+    address.admit(leader);
+    this.#own(leader);
+    leader.once("data", (answer: Buffer) => {
+      if (this.#state !== "dialing") return;
+      // A client must not be able to send anything to the peer address except within its WebSocket.
+      if (answer.toString("latin1", 0, UPGRADED.length) === UPGRADED) this.#copy(leader, answer);
+      else {
+        this.#giveUp();
+        refuseUpgrade(this.#client, answer);
+      }
+      onAnswered();
+    });
+  }
+
+  refuse(status = this.#options.failure): void {
+    if (this.#state === "copying" || this.#state === "over") return;
+    this.#giveUp();
+    refuseWithStatus(this.#client, status);
+  }
+
+  /** The leader pings a quiet client, so a relay on which nothing moves has lost the leader, the client or both. */
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
+    const bytesRead = this.#client.bytesRead + (this.#leader?.bytesRead ?? 0);
+    const silentMs = nowMs - this.#movedAtMs;
+    if (wasAsleep || bytesRead !== this.#bytesRead) this.#movedAtMs = nowMs;
+    else if (silentMs >= silenceMs) this.drop();
+    else if (silentMs >= this.#options.address.limits.handshakeMs) this.refuse();
+    this.#bytesRead = bytesRead;
+  }
+
+  drop(): void {
+    this.#giveUp();
+    this.#client.destroy();
+  }
+
+  #giveUp(): void {
+    this.#state = "over";
+    this.#leader?.destroy();
+  }
+
+  #own(socket: Socket): void {
+    this.#openSockets += 1;
+    socket.on("error", () => socket.destroy());
+    socket.once("end", () => this.#lost(socket));
+    socket.once("close", () => {
+      this.#lost(socket);
+      this.#openSockets -= 1;
+      if (this.#openSockets === 0) this.#options.onEnded();
+    });
+  }
+
+  /** Closes the other socket, after it has sent the bytes that `socket` has delivered. */
+  #lost(socket: Socket): void {
+    if (this.#state !== "copying") return socket === this.#client ? this.drop() : this.refuse();
+    const other = socket === this.#client ? (this.#leader as Socket) : this.#client;
+    if (other.writable) other.once("finish", () => other.destroy()).end();
+    // A client's socket allows half-open connections, so it would wait for the leader's last bytes.
+    if (socket === this.#client) socket.destroy();
+  }
+
+  #copy(leader: Socket, answer: Buffer): void {
+    this.#state = "copying";
+    this.#client.write(answer);
+    if (this.#head.length > 0) leader.write(this.#head);
+    copy(leader, this.#client);
+    copy(this.#client, leader);
+  }
+}
+
+/** Stops reading while the other socket is full, so a relay holds no more than its sockets' buffers (C7). */
+function copy(from: Socket, to: Socket): void {
+  from.on("data", (bytes: Buffer) => {
+    if (!to.writable || to.write(bytes)) return;
+    from.pause();
+  });
+  to.on("drain", () => from.resume());
+}
