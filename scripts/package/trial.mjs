@@ -3,7 +3,7 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { readmeBlocks, useInProject } from "../readme/readme.mjs";
 import { refuseBusyPorts } from "./fresh.mjs";
-import { Failure, step } from "./steps.mjs";
+import { Failure, inTemporaryFolder, step } from "./steps.mjs";
 
 /** Runs three nodes on free ports while `use` runs, and passes their endpoints to it. */
 export async function withCluster(shell, command, use) {
@@ -18,13 +18,16 @@ export async function withCluster(shell, command, use) {
   }
 }
 
-/** Tries a put, a get after a killed node, and `raftkv lock`, which must find a helper program by its path. */
+/** Tries a put, a get after a killed node, and `raftkv lock` and `raftkv setup`, which find files by their paths. */
 export function tryCommand(shell, command) {
   return withCluster(shell, command, async () => {
     await step([...command, "kv", "put", "greeting", "hello"], shell);
     await step([...command, "cluster", "kill", "n1"], shell);
     await step([...command, "kv", "get", "greeting"], { ...shell, expected: /^hello$/m });
     await step([...command, "lock", "nightly", "--", "echo", "held"], { ...shell, expected: /^held$/m });
+    await inTemporaryFolder((folder) =>
+      step([...command, "setup", "n1=localhost", "--dir", join(folder, "setup")], shell),
+    );
   });
 }
 

@@ -2,6 +2,7 @@ import type { Client, MemberInfo } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { isWildcard, normalAddress } from "../connect/address.js";
 import { unescapeText } from "../input/arguments.js";
+import { clientFile } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
@@ -84,6 +85,7 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
   const name = unescapeText(argv.name);
   const address = peerAddress(argv.peer);
   const tls = findTls(argv, context);
+  const hasClientFolder = clientFile(context, "endpoints") !== null;
   const vote = (members: readonly MemberInfo[]): string => {
     if (learner) return "it stays a learner until it is promoted";
     const missing = witness ? missingDataVoters(members) : 0;
@@ -97,6 +99,8 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
     // The other members would reject a known member that restarts with an empty directory (R25).
     if (known !== null)
       return `${name} is already a member, as server ${known}. If its directory is lost, run \`raftkv member replace ${name}\``;
+    if (hasClientFolder)
+      return `${name} is added, ${vote(members)}. Start it from the folder that \`raftkv setup member\` writes`;
     const start = startLine(name, address, { witness, tls });
     return `${name} is added, ${vote(members)}. Start it with an empty directory:\n${start}`;
   };
