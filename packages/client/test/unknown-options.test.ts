@@ -83,6 +83,7 @@ describe("the names of options", () => {
       "members.add": [() => client.members.add("n4", js({ peer: "127.0.0.1:1", colour: "red" }))],
       "members.promote": [() => client.members.promote("n4", odd)],
       "members.update": [() => client.members.update("n4", js({ peer: "127.0.0.1:1", colour: "red" }))],
+      "members.replace": [() => client.members.replace("n4", odd)],
       "members.remove": [() => client.members.remove("n4", odd)],
       "members.transferLeadership": [() => client.members.transferLeadership(odd)],
     };

@@ -6,6 +6,7 @@ import { isLogDamage } from "./base/errors.js";
 import { createDirectory, openRecordOf } from "./data-dir/identity.js";
 import type { NodeRecord } from "./data-dir/identity.js";
 import { beginMoveAside, finishMoveAside, isMovingAside } from "./data-dir/move-aside.js";
+import { readQuarantine } from "./data-dir/quarantine.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { createLogger } from "./log-lines/logger.js";
 import { identityOf } from "./peer/member-lists.js";
@@ -17,6 +18,8 @@ import type { NodeOptions } from "./settings/options.js";
 function recoverableRecord(options: NodeOptions, error: unknown): NodeRecord | null {
   if (options.auto !== true || !isLogDamage(error)) return null;
   try {
+    // A replica that differs from the others is kept as evidence.
+    if (readQuarantine(options.dataDir) !== null) return null;
     const record = openRecordOf(options.dataDir);
     // In a cluster of one or two members, the others can never be a majority.
     return record.clusterId !== null && record.members.length > 2 ? record : null;
@@ -49,7 +52,7 @@ export async function retireDamagedServer(
     () => ({ group: FIRST_GROUP, term: 0 }),
     options,
   );
-  const needed = majority(record.members.length);
+  const needed = majority(record.members.filter(({ serverId }) => serverId !== null).length);
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
   if (!(await areOthersWhole(options, identity, { logger, needed }))) {
     damage.message +=

@@ -118,6 +118,12 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
     expect(again.code, again.err).to.equal(0);
   });
 
+  it("replaces no member that is running", async () => {
+    const { code, err } = await command("member", "replace", "n1");
+    expect(err).to.match(/n1 is running, .*stop it before you replace it.*MEMBER_EXISTS/);
+    expect(code).to.not.equal(0);
+  });
+
   it("is a learner until it may vote, and then the cluster outlives the loss of a member with data", async () => {
     expect(await added("w1", "--witness")).to.contain("it votes once 1 more member with data does");
     // It is a learner as soon as it was met, and counts as silent if it then takes long to open its log.

@@ -15,6 +15,7 @@ export function whyNotFormed(formation: Formation): string {
   const refusal = standing.of(record);
   const { members, name } = record;
   if (refusal !== null) return whyRefused(formation, refusal);
+  if (formation.formed) return "this node is starting: it has not opened its data yet";
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
   if (!isJoining) return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
   const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
