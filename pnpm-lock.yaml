@@ -217,6 +217,9 @@ importers:
       '@types/ws':
         specifier: ^8.18.2
         version: 8.18.2
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
 
   packages/etcd:
     dependencies:
@@ -1535,6 +1538,9 @@ packages:
     resolution: {integrity: sha512-9OpKOLeaoNFecEp7P6iYbzze/5CqWoH7N3SMs/6y1XF4nMvFMspEGZzJ6uFi9MmQwXhyzqYoSEKO3tvA3Z/o2w==}
     engines: {node: ^20.19.0 || ^22.12.0 || >=23}
 
+  zod@4.6.7:
+    resolution: {integrity: sha512-g8W2D2kU6a8untc053fX1uVBKzM7yqAxW/3zwk83+6RyF2+SKOuV+c0wBDhUwzV1PaGapmZH+rmcUzPf+3CGwg==}
+
 snapshots:
 
   '@assemblyscript/loader@0.19.23': {}
@@ -2448,3 +2454,5 @@ snapshots:
       string-width: 8.3.0
       y18n: 5.0.8
       yargs-parser: 22.0.0
+
+  zod@4.6.7: {}

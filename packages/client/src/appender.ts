@@ -158,6 +158,10 @@ export class Appender {
     await waitWithin(this.#settled(), options, notSettled);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   get #isInside(): boolean {
     const store = running.getStore();
     return store !== undefined && store.appender === this && !store.isOver;

@@ -7,7 +7,6 @@ import { Auth } from "./auth/auth.js";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
 import type { Call } from "./calls/call.js";
-import { deleteCall, getCall, incrementCall, putCall } from "./calls/checked-calls.js";
 import {
   catalogCall,
   catalogChangeCall,
@@ -17,17 +16,13 @@ import {
   leaseTimeToLiveCall,
   revisionRaiseCall,
 } from "./calls/rare-calls.js";
-import { txnCall } from "./calls/txn-call.js";
 import { APPENDER_OPTIONS, ATTACH_OPTIONS, LEASE_OPTIONS } from "./options/client-options.js";
-import type { IncrementOptions, PutOptions } from "./options/client-options.js";
 import type { Channel } from "./transport/channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
-import { listExpiringKeys } from "./expiring-keys.js";
-import type { ExpiringKey } from "./expiring-keys.js";
 import type { Range } from "./key-range.js";
 import { keyFromReply } from "./key-value.js";
-import type { KeyValue } from "./key-value.js";
+import { KeyValueClient, submitCall } from "./key-value-client.js";
 import { LeaderLeases } from "./leader-leases.js";
 import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
@@ -41,13 +36,11 @@ import {
   toRoutes,
   toSignal,
 } from "./options/options.js";
-import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "./options/options.js";
+import type { RequestOptions, Settings } from "./options/options.js";
 import { Members } from "./members.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
-import { RangeReader } from "./range-query.js";
-import type { RangeOptions, RangeResult } from "./range-query.js";
 import type { Requests } from "./requests/requests.js";
-import type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./results.js";
+import type { Catalog, DeleteResult, LeaseStatus } from "./results.js";
 import { KeyTurns } from "./recipes/key-turns.js";
 import { transact } from "./recipes/stm.js";
 import type { StmBody } from "./recipes/stm-attempt.js";
@@ -57,7 +50,8 @@ import { listStreams } from "./stream/stream-info.js";
 import type { StreamInfo } from "./stream/stream-info.js";
 import type { StreamListOptions } from "./stream/stream-options.js";
 import { Stream } from "./stream/stream.js";
-import { Txn } from "./txn.js";
+import { JsonValues } from "./values/json-values.js";
+import type { JsonOptions } from "./values/json-values.js";
 import { openWatch } from "./watch/open-watch.js";
 import type { Watch, WatchOptions } from "./watch/watch.js";
 
@@ -75,13 +69,13 @@ interface SharedState {
  * Methods reject with a RaftKvError, whose `code` identifies the cause. Every code except OUTCOME_UNKNOWN guarantees
  * that the request had no effect. Do not modify a Uint8Array argument until the promise settles.
  */
-export class Client {
+export class Client extends KeyValueClient {
   readonly #channel: Channel;
   readonly #settings: Settings;
   readonly #namespace: Namespace | null;
   readonly #shared: SharedState;
   readonly #requests: Requests;
-  readonly #ranges: RangeReader;
+  readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
   readonly #streams: StreamContext;
   /** Lists and changes the cluster's members, and transfers leadership. */
   readonly members: Members;
@@ -93,17 +87,20 @@ export class Client {
   /** Use `connect` or `client.namespace`. */
   constructor(channel: Channel, namespace: Namespace | null = null, shared?: SharedState) {
     const { dispatcher, settings } = channel;
+    const requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
+    super(requests, settings);
     this.#channel = channel;
     this.#settings = settings;
     this.#namespace = namespace;
     this.#shared = shared ?? { turns: new KeyTurns(), closing: new AbortController() };
-    this.#requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
-    this.#ranges = new RangeReader(this.#requests, settings);
-    const submit = (call: Call, given: RequestOptions): Promise<unknown> => this.#submit(call, given);
+    this.#requests = requests;
+    const submit = (call: Call, given: RequestOptions): Promise<unknown> =>
+      submitCall(requests, settings, call, given);
+    this.#submit = submit;
     const { turns, closing } = this.#shared;
     const [closed, prefix] = [closing.signal, namespace?.prefix.toString("latin1") ?? ""];
     this.#streams = streamContext(channel, {
-      requests: this.#requests,
+      requests,
       namespace,
       closed,
       submit,
@@ -112,120 +109,6 @@ export class Client {
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
     this.auth = new Auth(submit, namespace);
-  }
-
-  /**
-   * Sets a key. Resolves once a majority of the nodes has the write on disk.
-   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, LEASE_NOT_FOUND, UNAVAILABLE, OVERLOADED, NO_SPACE, TIMEOUT or
-   * CLOSED if the put had no effect; OUTCOME_UNKNOWN if it was sent but never answered (C1).
-   */
-  put<K extends Bytes>(
-    key: K,
-    value: Bytes,
-    options: PutOptions = NO_OPTIONS,
-  ): Promise<PutResult<KindOf<K>>> {
-    let call: Call;
-    try {
-      call = putCall(key, value, options);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#submit(call, options) as Promise<PutResult<KindOf<K>>>;
-  }
-
-  /**
-   * Reads a key, or returns null if it does not exist. The read is retried until the timeout.
-   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, UNAVAILABLE, OVERLOADED, TIMEOUT, CLOSED. With the `revision`
-   * option, also COMPACTED and FUTURE_REVISION.
-   */
-  get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
-    let call: Call;
-    try {
-      call = getCall(key, options);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
-  }
-
-  /** Atomically adds to a counter, which starts at 0. Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW. */
-  increment(key: Bytes, by: number | IncrementOptions = 1, ...surplus: []): Promise<IncrementResult> {
-    let call: Call;
-    try {
-      call = incrementCall(key, by, surplus);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#submit(call, typeof by === "number" ? NO_OPTIONS : by) as Promise<IncrementResult>;
-  }
-
-  /** Lists the keys that have a TTL, soonest to expire first. Fails like `get`. */
-  expiringKeys(options: RequestOptions = NO_OPTIONS): AsyncGenerator<ExpiringKey, void, undefined> {
-    return listExpiringKeys(this.#streams.submit, options);
-  }
-
-  /** Deletes a key, or all keys of a range in one revision. Fails like `put`. */
-  delete<K extends Bytes>(
-    keys: K | Range<K>,
-    options: DeleteOptions = NO_OPTIONS,
-  ): Promise<DeleteResult<KindOf<K>>> {
-    let call: Call;
-    try {
-      call = deleteCall(keys, options);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#submit(call, options) as Promise<DeleteResult<KindOf<K>>>;
-  }
-
-  /**
-   * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page. From
-   * the second page on, each read protects that revision from compaction for one minute.
-   * @throws {RaftKvError} the errors of `get`, and COMPACTED if the revision is compacted during the iteration.
-   */
-  async *range<K extends Bytes>(
-    keys: Range<K>,
-    options: RangeOptions = NO_OPTIONS,
-  ): AsyncGenerator<KeyValue<KindOf<K>>, void, undefined> {
-    for await (const { entries } of this.#ranges.pages("range", keys, options)) {
-      yield* entries as KeyValue<KindOf<K>>[];
-    }
-  }
-
-  /** Reads a range one page at a time. Each page carries the revision and says whether more pages follow. */
-  async *rangePages<K extends Bytes>(
-    keys: Range<K>,
-    options: RangeOptions = NO_OPTIONS,
-  ): AsyncGenerator<RangeResult<KindOf<K>>, void, undefined> {
-    for await (const { entries, more, revision } of this.#ranges.pages("rangePages", keys, options)) {
-      yield { revision, entries: entries as KeyValue<KindOf<K>>[], more };
-    }
-  }
-
-  /** Reads a whole range into memory. Use `range` if the range may be large. */
-  async getRange<K extends Bytes>(
-    keys: Range<K>,
-    options: RangeOptions = NO_OPTIONS,
-  ): Promise<RangeResult<KindOf<K>>> {
-    let all: KeyValue[] = [];
-    let revision = 0;
-    let more = false;
-    for await (const page of this.#ranges.pages("getRange", keys, options)) {
-      if (all.length === 0) all = page.entries.slice();
-      else for (const kv of page.entries) all.push(kv);
-      ({ revision, more } = page);
-    }
-    return { revision, entries: all as KeyValue<KindOf<K>>[], more };
-  }
-
-  /** Counts the keys in a range. Fails like `get`. */
-  count(keys: Range, options: GetOptions = NO_OPTIONS): Promise<number> {
-    return this.#ranges.count(keys, options);
-  }
-
-  /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
-  txn<K extends Bytes = Bytes>(): Txn<K> {
-    return new Txn<K>((transaction, options) => this.#submit(txnCall(transaction), options));
   }
 
   /**
@@ -239,6 +122,13 @@ export class Client {
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#settings.timeoutMs);
     const signal = toSignal(options.signal);
     return transact(this.#streams.stm, body, { timeoutMs, requestMsMin: 0, signal });
+  }
+
+  /** Returns a handle to the JSON values under a prefix. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
+  json<Input = unknown, Output = Input>(
+    options: JsonOptions<Input, Output> = NO_OPTIONS,
+  ): JsonValues<Input, Output> {
+    return new JsonValues(this, options);
   }
 
   /** Creates an appender, which pipelines atomic batches of writes and keeps them in order. */
@@ -381,16 +271,7 @@ export class Client {
     return this.#channel.close();
   }
 
-  /** This method is not `async` and creates no closure, so a request costs one promise and few objects. */
-  #submit(call: Call, options: RequestOptions): Promise<unknown> {
-    let timeoutMs: number;
-    let signal: AbortSignal | null;
-    try {
-      timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#settings.timeoutMs);
-      signal = toSignal(options.signal);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-    return this.#requests.submit(call, timeoutMs, signal);
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }

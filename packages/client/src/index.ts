@@ -1,6 +1,11 @@
 export { connect } from "./connect.js";
 export { Client } from "./client.js";
-export type { IncrementOptions, PutOptions } from "./options/client-options.js";
+export type {
+  IncrementExistingOptions,
+  IncrementOptions,
+  PutOptions,
+  TouchOptions,
+} from "./options/client-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
 export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./auth/auth.js";
 export type { Password } from "./auth/credentials.js";
@@ -17,7 +22,7 @@ export {
 export { Members, type AddMemberOptions, type ForcibleOptions, type MemberListOptions } from "./members.js";
 export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
 export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
-export { append, compare, del, get, increment, put } from "./operations.js";
+export { append, compare, del, get, increment, put, touch } from "./operations.js";
 export type {
   Comparable,
   Comparison,
@@ -26,6 +31,7 @@ export type {
   OperationResult,
   PutFields,
   Selection,
+  TouchFields,
 } from "./operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export type { ExpiringKey } from "./expiring-keys.js";
@@ -36,6 +42,7 @@ export { StreamRecord, recordsOfKey, streamOfKey } from "./stream/records.js";
 export type { NewRecord, RecordHeaders, StreamRecordJson } from "./stream/records.js";
 export type { AppendResult } from "./calls/append-call.js";
 export type { StreamConsumeOptions } from "./consumer/consume.js";
+export type { ConsumerLag } from "./consumer/lag.js";
 export type { RecordHandler } from "./consumer/consumer.js";
 export type { StreamPlace, StreamReadOptions, StreamStart } from "./stream/read-plan.js";
 export type { StreamInfo } from "./stream/stream-info.js";
@@ -47,12 +54,14 @@ export type {
   StreamListOptions,
 } from "./stream/stream-options.js";
 export { Txn, txn, type TxnResult } from "./txn.js";
+export type { JsonOptions, JsonValues } from "./values/json-values.js";
+export type { Schema } from "./values/schema.js";
 export { Watch, type WatchEndReason, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";
 export type { Bytes, KindOf } from "./bytes.js";
 export type { Range } from "./key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options/options.js";
-export type { RangeOptions, RangeResult } from "./range-query.js";
+export type { CountOptions, RangeOptions, RangeResult } from "./range-query.js";
 export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./results.js";
 export type { TlsOptions } from "./transport/tls-options.js";
 export { dialErrorOf, tlsErrorOfAnswer } from "./transport/dial-errors.js";

@@ -3,6 +3,7 @@ import type { InspectOptions } from "node:util";
 import type { KeyValue as WireKeyValue } from "@raftkv/protocol";
 import type { Bytes } from "./bytes.js";
 import { asBuffer, readable, textOrBase64 } from "./key-value-forms.js";
+import { decodeJson } from "./values/schema.js";
 
 export interface KeyMetadata {
   readonly createRevision: number;
@@ -36,6 +37,12 @@ export class KeyValue<K extends Bytes = Bytes> {
   readonly version: number;
   /** The id of the lease that the key is attached to, or 0. */
   readonly lease: number;
+  /**
+   * `json()` parses the value as JSON, or throws INVALID_VALUE. The method always exists. Its type is `any`, which is
+   * the only type that lets programs call it while test fakes omit it. For typed values, use `client.json`.
+   */
+  // oxlint-disable-next-line typescript/no-explicit-any -- see above
+  declare readonly json?: any;
 
   constructor(key: K, value: Uint8Array, metadata: KeyMetadata) {
     this.key = key;
@@ -59,6 +66,14 @@ export class KeyValue<K extends Bytes = Bytes> {
     return { key, keyBase64, value, valueBase64, createRevision, modRevision, version, lease };
   }
 }
+
+Object.defineProperty(KeyValue.prototype, "json", {
+  configurable: true,
+  writable: true,
+  value(this: KeyValue): unknown {
+    return decodeJson(this.value, null, `the value of ${JSON.stringify(readable(this.key))}`);
+  },
+});
 
 // Formats a KeyValue for `console.log`. The hook is on the prototype so that equality and spreading ignore it.
 Object.defineProperty(KeyValue.prototype, inspect.custom, {

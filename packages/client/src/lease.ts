@@ -91,6 +91,11 @@ export class Lease {
     await this.#keeper.revoke(this.id, options);
   }
 
+  /** Revokes the lease. If that fails, the lease expires after its TTL. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.revoke().catch(() => {});
+  }
+
   /** Stops renewing the lease, so that it expires after its TTL. Nothing is sent to the cluster. */
   stop(): void {
     this.#isKept = false;

@@ -7,6 +7,7 @@ import type {
   Txn,
   TxnIncrement,
   TxnOp,
+  TxnPut,
 } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
@@ -64,10 +65,17 @@ export interface PutFields {
   readonly lease?: Lease | number;
   /** Deletes the key after this many seconds, unless it is put again. Ignored if `lease` is set. */
   readonly ttlSeconds?: number | undefined;
+  /** Keeps the key's current TTL or lease. The put then fails with KEY_NOT_FOUND if the key does not exist. */
+  readonly keepTtl?: boolean;
   /** Includes the key's previous entry in the result. */
   readonly previous?: boolean;
   /** Allows a key that has the form of a stream's internal keys, provided that the matching stream does not exist. */
   readonly anyKey?: boolean;
+}
+
+export interface TouchFields {
+  /** The key's new TTL, counted from now. It replaces the key's earlier TTL or lease. */
+  readonly ttlSeconds: number;
 }
 
 export interface IncrementFields {
@@ -94,7 +102,13 @@ export interface Selection {
 type GetFields = Selection & { countOnly?: boolean };
 type DeleteFields = { readonly previous?: boolean };
 
-export const PUT_NAMES: NamesOf<PutFields> = { lease: true, ttlSeconds: true, previous: true, anyKey: true };
+export const PUT_NAMES: NamesOf<PutFields> = {
+  lease: true,
+  ttlSeconds: true,
+  keepTtl: true,
+  previous: true,
+  anyKey: true,
+};
 export const INCREMENT_NAMES: NamesOf<IncrementFields> = { by: true, ttlSeconds: true };
 export const SELECTION_NAMES: NamesOf<Selection> = {
   limit: true,
@@ -107,6 +121,7 @@ export const SELECTION_NAMES: NamesOf<Selection> = {
 };
 
 const PUT_FIELDS = new OptionNames<PutFields>(PUT_NAMES);
+const TOUCH_FIELDS = new OptionNames<TouchFields>({ ttlSeconds: true });
 const INCREMENT_FIELDS = new OptionNames<IncrementFields>(INCREMENT_NAMES);
 const GET_FIELDS = new OptionNames<GetFields>(
   { ...SELECTION_NAMES, countOnly: true },
@@ -133,6 +148,13 @@ export function put<K extends Bytes>(
   };
   const extra = toPutExtra(fields);
   return { op: extra === undefined ? op : { ...op, extra }, asText: typeof key === "string", nested: null };
+}
+
+/** Creates a put that keeps a key's value and renews its TTL. If the key is missing, the transaction fails with KEY_NOT_FOUND. */
+export function touch<K extends Bytes>(key: K, fields: TouchFields): Operation<KindOf<K>> {
+  const extra = toTouchExtra(fields, TOUCH_FIELDS);
+  const plain = put(key, "");
+  return { ...plain, op: { ...(plain.op as TxnPut), extra } };
 }
 
 /** Creates an operation that adds to the number in a key. It counts as a put of that key. */
@@ -202,7 +224,12 @@ export function checkOperation(given: Operation): Operation {
 
 /** Returns undefined for a plain put, which nodes of every version support. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function toPutExtra(fields: PutFields): PutExtra | undefined {
-  const { anyKey, lease, ttlSeconds } = fields;
+  const { anyKey, keepTtl, lease, ttlSeconds } = fields;
+  if (keepTtl === true) {
+    if (toLeaseId(lease) !== 0 || (ttlSeconds !== undefined && ttlSeconds !== null))
+      throw new RaftKvError("INVALID_ARGUMENT", "keepTtl cannot be combined with ttlSeconds or lease");
+    return { ...PLAIN_PUT, keepLease: true, anyKey: anyKey === true };
+  }
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
   if (ttlMs !== 0 && toLeaseId(lease) !== 0) {
     // This is a warning and not an error, for compatibility. In 0.1.0 `put` ignored ttlSeconds, so a program written
@@ -212,6 +239,17 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   }
   if (ttlMs !== 0) warnIfLeaseOptions(fields);
   return ttlMs === 0 && anyKey !== true ? undefined : { ...PLAIN_PUT, ttlMs, anyKey: anyKey === true };
+}
+
+export function toTouchExtra<Fields extends TouchFields>(
+  fields: Fields,
+  names: OptionNames<Fields>,
+): PutExtra {
+  names.check("touch", fields);
+  const ttlSeconds = (fields as Partial<Fields> | undefined)?.ttlSeconds;
+  if (ttlSeconds === undefined)
+    throw new RaftKvError("INVALID_ARGUMENT", "touch() needs a TTL, as in touch(key, { ttlSeconds: 60 })");
+  return { ...PLAIN_PUT, ttlMs: toTtlMs(ttlSeconds), keepValue: true };
 }
 
 export function toIncrement<Fields extends IncrementFields>(

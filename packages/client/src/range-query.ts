@@ -22,26 +22,35 @@ import {
 } from "./options/options.js";
 import type { GetOptions, Settings } from "./options/options.js";
 import type { Requests } from "./requests/requests.js";
+import { isChunkKey } from "./stream/records.js";
 
 const LAG_BACKOFF_MS = { first: 10, last: 200 };
 
-export interface RangeOptions extends GetOptions, Selection {
+export interface CountOptions extends GetOptions {
+  /** Leaves out the keys in which streams store their records. */
+  readonly skipStreams?: boolean;
+}
+
+export interface RangeOptions extends CountOptions, Selection {
   /** The maximum number of keys per request. By default only the node's own limits apply. */
   readonly pageSize?: number;
 }
 
 const RANGE_OPTIONS = new OptionNames<RangeOptions>(
-  { ...GET_NAMES, ...SELECTION_NAMES, pageSize: true },
+  { ...GET_NAMES, ...SELECTION_NAMES, pageSize: true, skipStreams: true },
   { ignores: WRITE_NAMES, mayBeCallback: true },
 );
 /**
  * `count` tolerates `limit`, because a program may pass the same options to `getRange` for a page and to `count` for
  * the total. Revision filters are not tolerated, because ignoring them would give a wrong count.
  */
-const COUNT_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
-  ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
-  mayBeCallback: true,
-});
+const COUNT_OPTIONS = new OptionNames<CountOptions>(
+  { ...GET_NAMES, skipStreams: true },
+  {
+    ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
+    mayBeCallback: true,
+  },
+);
 
 /** The entries of a range, or of one page of it. */
 export interface RangeResult<K extends Bytes = Bytes> {
@@ -77,23 +86,28 @@ export class RangeReader {
     const pageSize = toCount("pageSize", options.pageSize, 0);
     const signal = toSignal(options.signal);
     let revision = toCount("revision", options.revision, 0);
+    const skipsStreams = options.skipStreams === true;
     let left = selection.limit;
     let rest: KeyRange | null = range;
     while (rest !== null) {
       const limit = left === 0 || (pageSize > 0 && pageSize < left) ? pageSize : left;
       const call = new RangeCall({ ...selection, range: rest, limit, linearizable, revision }, asText);
-      const page = await (rest === range
+      const found: FoundPage = await (rest === range
         ? this.#page(call, timeoutMs, signal)
         : this.#nextPage(call, timeoutMs, signal));
-      yield page;
+      const page = skipsStreams
+        ? { ...found, entries: found.entries.filter(({ key }) => !isChunkKey(key)) }
+        : found;
       const { lastKey } = page;
-      if (!page.more || lastKey === null) return;
+      const isInStream = skipsStreams && lastKey !== null && isChunkKey(lastKey);
+      const edge: Uint8Array | null = isInStream ? outermostChunk(lastKey, selection.order) : lastKey;
+      rest = page.more && edge !== null ? remainingRange(edge, rest, selection.order) : null;
+      yield rest === null && isInStream ? { ...page, more: false } : page;
       if (left > 0) {
         left -= page.entries.length;
         if (left <= 0) return;
       }
       revision = page.revision;
-      rest = remainingRange(lastKey, rest, selection.order);
     }
   }
 
@@ -118,9 +132,10 @@ export class RangeReader {
     }
   }
 
-  async count(keys: Range, options: GetOptions): Promise<number> {
+  async count(keys: Range, options: CountOptions): Promise<number> {
     refuseSingleKey("count", keys);
     checkKeysAndOptions("count", keys, COUNT_OPTIONS, options);
+    if (options.skipStreams === true) return this.#countWithoutStreams(keys, options);
     const { range, asText } = toKeyRange(keys);
     const page = {
       ...toSelection(range, {}, true),
@@ -132,6 +147,20 @@ export class RangeReader {
     const result = (await this.#requests.submit(call, timeoutMs, toSignal(options.signal))) as FoundPage;
     return result.count ?? 0;
   }
+
+  /** A node counts every key, so the keys are listed and counted here. */
+  async #countWithoutStreams(keys: Range, options: CountOptions): Promise<number> {
+    const reading = Object.entries(options).filter(([name]) => Object.hasOwn(GET_NAMES, name));
+    const listing = { ...Object.fromEntries(reading), keysOnly: true, skipStreams: true };
+    let count = 0;
+    for await (const { entries } of this.pages("count", keys, listing)) count += entries.length;
+    return count;
+  }
+}
+
+/** Returns the last key that this chunk's stream can have in the given order, so that the next page skips the stream. */
+function outermostChunk(key: Uint8Array, order: "ascending" | "descending"): Uint8Array {
+  return Buffer.from(key).fill(order === "ascending" ? "9" : "0", key.indexOf(0) + 1);
 }
 
 function remainingRange(

@@ -64,3 +64,4 @@ export type { Rights } from "./auth/rights.js";
 export { MEMBER_USER, ROOT } from "./auth/users.js";
 export type { User, UsersView } from "./auth/users.js";
 export type { Secret, UsersChange } from "./auth/users-change.js";
+export { dueTimeOf } from "./state/lease-numbers.js";

@@ -337,6 +337,14 @@ export const ERRORS = {
     fact: null,
     meaning: "the endpoints belong to more than one cluster; the message lists them",
   },
+  INVALID_VALUE: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 2,
+    fact: null,
+    meaning: "a value is not JSON, or does not match its schema",
+  },
   CLOSED: {
     wire: null,
     retryable: false,
@@ -350,7 +358,10 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 
 /** The codes that a node can send. The others originate in the client. */
-export type WireErrorCode = Exclude<ErrorCode, "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "CLOSED">;
+export type WireErrorCode = Exclude<
+  ErrorCode,
+  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "CLOSED"
+>;
 
 /**
  * An old client closes the connection if it receives an unknown error number, so these codes have no number of their

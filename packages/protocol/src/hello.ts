@@ -26,6 +26,8 @@ export const VERSION_OF_STREAMS = 3;
 export const VERSION_OF_WARNINGS = 4;
 /** The first version whose nodes relay a connection to the leader. */
 export const VERSION_OF_RELAYS = 4;
+/** The first version with the operation `keyTimeToLive` and the access type "append". */
+export const VERSION_OF_KEY_TTL = 4;
 
 /** WebSocket close codes that a node uses (RFC 6455, §7.4.1). */
 export const CLOSE_GOING_AWAY = 1001;

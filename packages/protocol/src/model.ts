@@ -191,6 +191,6 @@ export interface StreamSeek {
 
 /** A role's access to a range of keys. */
 export interface Permission {
-  readonly access: "read" | "write" | "readwrite";
+  readonly access: "read" | "write" | "readwrite" | "append";
   readonly range: KeyRange;
 }

@@ -13,6 +13,7 @@ type Answer = Exclude<Reply, ErrorReply>;
 const BEGIN_WITH_KEY: ReadonlySet<unknown> = new Set([
   Op.put,
   Op.get,
+  Op.keyTimeToLive,
   Op.increment,
   Op.append,
   Op.streamChange,

@@ -33,6 +33,7 @@ export const Op = {
   login: 31,
   authChange: 32,
   authQuery: 33,
+  keyTimeToLive: 34,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

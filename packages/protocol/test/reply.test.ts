@@ -61,7 +61,8 @@ describe("reply frames", () => {
   it("carry every code that travels, with its facts", () => {
     const none = { floor: null, revision: null, lease: null, version: null };
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {
-      if (code === "CLOSED" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS") continue;
+      if (code === "CLOSED" || code === "INVALID_VALUE" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS")
+        continue;
       // The first never travels, and the second has facts of its own, see streams.test.ts.
       if (code === "STREAM_TRIMMED" || code === "APPEND_CONDITION") continue;
       const { retryable, fact } = ERRORS[code];

@@ -75,6 +75,7 @@ const READS = [
   "streamInfo",
   "streamList",
   "expiryList",
+  "keyTimeToLive",
 ];
 const ANSWERS = "raftkv_client_answers_total";
 const REFUSALS = "raftkv_client_refusals_total";

@@ -156,6 +156,21 @@ describe("on one node", () => {
     });
   });
 
+  describe("raftkv stream info --consumer", () => {
+    it("shows the lag of a position, and says if there is none", async () => {
+      await must("stream append lagging", piped("a\nb\nc\n"));
+      expect(await refused("stream info lagging --consumer at")).to.include({
+        code: "KEY_NOT_FOUND",
+        exit: 1,
+      });
+      await must("kv put at 1");
+      expect(await must("stream info lagging --consumer at")).to.match(/^consumer-next +1\nlag-records +2$/m);
+      expect(JSON.parse(await must("stream info lagging --consumer at --json")).consumer).to.include({
+        records: 2,
+      });
+    });
+  });
+
   describe("raftkv kv", () => {
     it("counts by numbers as people type them, also in transactions", async () => {
       const sums = [];

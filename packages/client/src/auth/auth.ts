@@ -25,7 +25,7 @@ export interface EnableAuthOptions extends RequestOptions {
 }
 
 const ENABLE_OPTIONS = new OptionNames<EnableAuthOptions>({ ...REQUEST_NAMES, force: true });
-const ACCESSES: ReadonlySet<unknown> = new Set<Access>(["read", "write", "readwrite"]);
+const ACCESSES: ReadonlySet<unknown> = new Set<Access>(["read", "write", "readwrite", "append"]);
 
 /**
  * Manages the cluster's users and roles. While authentication is enabled, these methods require the `root` role, except
@@ -131,7 +131,7 @@ export class Auth {
     options: RequestOptions = NO_OPTIONS,
   ): Promise<void> {
     if (!ACCESSES.has(access)) {
-      const message = `the access is ${JSON.stringify(access)}: "read", "write" and "readwrite" are allowed`;
+      const message = `the access is ${JSON.stringify(access)}: "read", "write", "readwrite" and "append" are allowed`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
     }
     const permission = { access, range: this.#rangeOf(keys) };

@@ -2,9 +2,15 @@ import { toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
 import { checkKeysAndOptions, refuseLimitedDeletion, toKeyRange } from "../key-range.js";
 import type { Range } from "../key-range.js";
-import { toIncrement, toLeaseId, toPutExtra } from "../operations.js";
-import { DELETE_OPTIONS, GET_OPTIONS, INCREMENT_OPTIONS, PUT_OPTIONS } from "../options/client-options.js";
-import type { IncrementOptions, PutOptions } from "../options/client-options.js";
+import { toIncrement, toLeaseId, toPutExtra, toTouchExtra } from "../operations.js";
+import {
+  DELETE_OPTIONS,
+  GET_OPTIONS,
+  INCREMENT_OPTIONS,
+  PUT_OPTIONS,
+  TOUCH_OPTIONS,
+} from "../options/client-options.js";
+import type { IncrementOptions, PutOptions, TouchOptions } from "../options/client-options.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { isLinearizable, toCount } from "../options/options.js";
 import type { DeleteOptions, GetOptions } from "../options/options.js";
@@ -24,6 +30,11 @@ export function putCall(key: Bytes, value: Bytes, options: PutOptions): Call {
     keyAsText,
     toPutExtra(options),
   );
+}
+
+export function touchCall(key: Bytes, options: TouchOptions): Call {
+  const extra = toTouchExtra(options, TOUCH_OPTIONS);
+  return new PutCall(toBytes("key", key), new Uint8Array(0), 0, null, extra);
 }
 
 export function getCall(key: Bytes, options: GetOptions): Call {

@@ -1,7 +1,7 @@
 import type { AppenderOptions } from "../appender.js";
 import type { AttachOptions, LeaseOptions } from "../lease.js";
 import { INCREMENT_NAMES, PUT_NAMES } from "../operations.js";
-import type { IncrementFields, PutFields } from "../operations.js";
+import type { IncrementFields, PutFields, TouchFields } from "../operations.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
 import { GET_NAMES, LISTING_NAMES, WRITE_NAMES, REQUEST_NAMES } from "./options.js";
@@ -16,7 +16,20 @@ export const PUT_OPTIONS = new OptionNames<PutOptions>({ ...REQUEST_NAMES, ...PU
 
 export interface IncrementOptions extends RequestOptions, IncrementFields {}
 
-export const INCREMENT_OPTIONS = new OptionNames<IncrementOptions>({ ...REQUEST_NAMES, ...INCREMENT_NAMES });
+export interface IncrementExistingOptions extends IncrementOptions {
+  /** Leaves a missing key missing. */
+  readonly onlyIfExists: boolean;
+}
+
+export const INCREMENT_OPTIONS = new OptionNames<Partial<IncrementExistingOptions>>({
+  ...REQUEST_NAMES,
+  ...INCREMENT_NAMES,
+  onlyIfExists: true,
+});
+
+export interface TouchOptions extends RequestOptions, TouchFields {}
+
+export const TOUCH_OPTIONS = new OptionNames<TouchOptions>({ ...REQUEST_NAMES, ttlSeconds: true });
 
 export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
   ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
@@ -34,6 +47,7 @@ export const WATCH_OPTIONS = new OptionNames<WatchOptions>(
     previous: true,
     noPut: true,
     noDelete: true,
+    skipStreams: true,
     signal: true,
     maxQueuedBytes: true,
     onDisconnected: true,

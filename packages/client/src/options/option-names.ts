@@ -15,7 +15,7 @@ const SHARED_BY_ALL = ["timeoutMs", "signal", "consistency"];
 const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "witness", "learner", "force"];
 
 /** Options that cause a warning unless they are booleans, because a string such as "true" would have no effect. */
-const BOOLEANS = [...SWITCHES, "anyKey", "wait", "sessions"];
+const BOOLEANS = [...SWITCHES, "anyKey", "keepTtl", "onlyIfExists", "skipStreams", "wait", "sessions"];
 
 /** The size limit of `#ownFields`. Field names may come from a program's data, so their number is unbounded. */
 const OWN_FIELDS_MAX = 100;

@@ -126,6 +126,11 @@ export class Election {
     if (this.#entry !== null) await leaveQueue(this.#entry.lease, options);
   }
 
+  /** Resigns. If that fails, the next candidate takes over when the lease expires. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.resign().catch(() => {});
+  }
+
   /** Returns the leader's key and value, or null if there is no leader. Fails like `get`. */
   async leader(options: GetOptions = NO_OPTIONS): Promise<KeyValue<string> | null> {
     LEADER_OPTIONS.check("leader", options);

@@ -71,6 +71,11 @@ export class Lock {
     HOLDER_OPTIONS.check("release", options);
     await leaveQueue(this.#entry.lease, options);
   }
+
+  /** A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release().catch(() => {});
+  }
 }
 
 export async function acquire(
@@ -121,7 +126,6 @@ export async function withLock<T>(
   try {
     return await work(lock);
   } finally {
-    // A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires.
-    await lock.release().catch(() => {});
+    await lock[Symbol.asyncDispose]();
   }
 }

@@ -5,18 +5,19 @@ import type { Bytes, KindOf } from "../bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
-import { append, compare, del, get, put, toLeaseId } from "../operations.js";
-import type { Operation } from "../operations.js";
+import { append, compare, del, get, increment, put, toLeaseId } from "../operations.js";
+import type { IncrementFields, Operation } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
 import { warnIfLeaseOptions } from "../options/shared-ttl.js";
 import type { NewRecord } from "../stream/records.js";
 import type { AppendConditions } from "../stream/stream-options.js";
+import { combine, dependsOnKey, entryAfter } from "./stm-writes.js";
 
 type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;
 
 const PUT_FIELDS = new OptionNames<StmPutFields>(
-  { lease: true, ttlSeconds: true },
+  { lease: true, ttlSeconds: true, keepTtl: true },
   { ignores: ["previous"] },
 );
 
@@ -31,8 +32,14 @@ export interface Stm {
   put(
     key: Bytes,
     value: Bytes,
-    fields?: { readonly lease?: Lease | number; readonly ttlSeconds?: number | undefined },
+    fields?: {
+      readonly lease?: Lease | number;
+      readonly ttlSeconds?: number | undefined;
+      readonly keepTtl?: boolean;
+    },
   ): void;
+  /** Adds to a counter when the transaction commits. This does not read the key, so it causes no conflict. */
+  increment(key: Bytes, by?: number | IncrementFields): void;
   /** Deletes a key when the transaction commits. */
   delete(key: Bytes): void;
   /** Appends records when the transaction commits. If a condition fails, `stm` rejects with APPEND_CONDITION. */
@@ -60,8 +67,8 @@ export class Attempt implements Stm {
   readonly #reads = new Map<string, KeyValue | null>();
   /** For each key name, the conditions that the commit checks instead of the default one, that the key is unchanged. */
   readonly #reliedOn = new Map<string, readonly Compare[]>();
-  /** The last write of each key. `kv` is null for a deletion. */
-  readonly #writes = new Map<string, { readonly operation: Operation; readonly kv: KeyValue | null }>();
+  /** The last write of each key. */
+  readonly #writes = new Map<string, Operation>();
   readonly #appends: Operation[] = [];
   /** The error of a failed read. Once it is set, the attempt cannot commit, even if the body caught the error. */
   #failure: Error | null = null;
@@ -116,11 +123,12 @@ export class Attempt implements Stm {
   async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
     const name = this.#nameOf(key);
     const written = this.#writes.get(name);
-    let kv = written?.kv ?? null;
-    if (written === undefined) {
+    let kv: KeyValue | null = null;
+    if (written === undefined || dependsOnKey(written.op)) {
       const known = this.#reads.get(name);
       kv = known === undefined ? await this.#read(name) : known;
     }
+    if (written !== undefined) kv = entryAfter(written.op, kv);
     return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);
   }
 
@@ -129,16 +137,27 @@ export class Attempt implements Stm {
     const name = this.#nameOf(key);
     const bytes = new Uint8Array(toBytes("value", value));
     const lease = toLeaseId(fields.lease);
-    const { ttlSeconds } = fields;
+    const { keepTtl = false, ttlSeconds } = fields;
     if (ttlSeconds !== undefined && lease === 0) warnIfLeaseOptions(fields);
-    const operation = put(keyOf(name), bytes, { lease, ttlSeconds });
-    const facts = { createRevision: 0, modRevision: 0, version: 0, lease };
-    this.#writes.set(name, { operation, kv: new KeyValue(key, bytes, facts) });
+    this.#write(name, put(keyOf(name), bytes, { lease, ttlSeconds, keepTtl }));
+  }
+
+  increment(key: Bytes, by: number | IncrementFields = 1, ...surplus: []): void {
+    const name = this.#nameOf(key);
+    this.#write(name, increment(keyOf(name), by, ...surplus));
   }
 
   delete(key: Bytes): void {
     const name = this.#nameOf(key);
-    this.#writes.set(name, { operation: del(keyOf(name)), kv: null });
+    this.#write(name, del(keyOf(name)));
+  }
+
+  #write(name: string, operation: Operation): void {
+    const earlier = this.#writes.get(name);
+    this.#writes.set(
+      name,
+      earlier === undefined ? operation : { ...operation, op: combine(earlier.op, operation.op) },
+    );
   }
 
   append(stream: Bytes, records: readonly NewRecord[], conditions: AppendConditions = NO_OPTIONS): void {
@@ -150,7 +169,7 @@ export class Attempt implements Stm {
   async commit(options: RequestOptions): Promise<boolean> {
     // All reads came from one revision, so a read-only transaction needs no check.
     if (this.#writes.size === 0 && this.#appends.length === 0) return true;
-    const operations = [...this.#writes.values()].map(({ operation }) => operation);
+    const operations = [...this.#writes.values()];
     const txn = this.#client.txn().if(...this.#unchanged());
     const { succeeded } = await txn.then(...operations, ...this.#appends).commit(options);
     return succeeded;

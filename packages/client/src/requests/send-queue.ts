@@ -1,4 +1,4 @@
-import { Op, RaftKvError, VERSION_OF_STREAMS } from "@raftkv/protocol";
+import { Op, RaftKvError, VERSION_OF_KEY_TTL, VERSION_OF_STREAMS } from "@raftkv/protocol";
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 import { brokenError } from "./chain.js";
 import type { Connection } from "../transport/connection.js";
@@ -100,7 +100,7 @@ export class SendQueue {
         this.#waiting.push(request);
         continue;
       }
-      if (isTooOld(connection) && request.call.isOfVersion3 === true) {
+      if (isTooOld(connection, request.call)) {
         this.#fail(request, notUpgraded(request, connection.address));
         continue;
       }
@@ -163,9 +163,10 @@ export class SendQueue {
   }
 }
 
-/** A node older than version 3 (`VERSION_OF_STREAMS`) would disconnect on a newer request, or ignore its new fields. */
-function isTooOld({ welcome }: Connection): boolean {
-  return welcome !== null && welcome.version < VERSION_OF_STREAMS;
+/** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
+function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
+  if (welcome === null || welcome.version >= VERSION_OF_KEY_TTL) return false;
+  return call.op === Op.keyTimeToLive || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
 }
 
 function rangesIn({ inFlight }: Connection): number {

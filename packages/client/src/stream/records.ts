@@ -1,4 +1,4 @@
-import { RaftKvError, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
+import { CHUNK_KEY_BYTES, RaftKvError, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
 import type { StreamRecordBytes } from "@raftkv/protocol";
 import { isBytes, toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
@@ -127,6 +127,14 @@ function headersOf(pairs: StreamRecordBytes["headers"]): RecordHeaders {
 /** Returns the stream name if the key has the form of a chunk key, and null otherwise. */
 export function streamOfKey(key: Bytes): Uint8Array | null {
   return parseChunkKey(toBytes("key", key))?.name ?? null;
+}
+
+/** Returns whether a key ends like a chunk's. The stream's name may be empty, because a namespace may have cut it off. */
+export function isChunkKey(key: Bytes): boolean {
+  const at = key.length - CHUNK_KEY_BYTES;
+  if (at < 0 || (typeof key === "string" ? key.indexOf("\0") : key.indexOf(0)) !== at) return false;
+  const digits = key.slice(at + 1);
+  return /^\d+$/.test(typeof digits === "string" ? digits : String.fromCharCode(...digits));
 }
 
 /** Decodes the records in an entry from a range or watch. Returns null if the entry is not a stream chunk. */

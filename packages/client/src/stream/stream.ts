@@ -8,6 +8,8 @@ import { streamChangeCall, streamInfoCall } from "../calls/stream-calls.js";
 import { consume } from "../consumer/consume.js";
 import type { StreamConsumeOptions } from "../consumer/consume.js";
 import type { RecordHandler } from "../consumer/consumer.js";
+import { lagOf } from "../consumer/lag.js";
+import type { ConsumerLag } from "../consumer/lag.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, isLinearizable, toCount } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
@@ -121,6 +123,15 @@ export class Stream<K extends Bytes = Bytes> {
     INFO_OPTIONS.check("tail", options);
     const info = await this.info(options);
     return { next: info?.next ?? 0, timestampMs: info?.lastTimestampMs ?? 0 };
+  }
+
+  /**
+   * Returns how far the consumer with this position key is behind, or null if the stream or the key does not exist.
+   * @throws {RaftKvError} NOT_A_NUMBER if the key holds no position.
+   */
+  async lag(position: Bytes, options: StreamInfoOptions = NO_OPTIONS): Promise<ConsumerLag | null> {
+    INFO_OPTIONS.check("lag", options);
+    return lagOf(this, this.#context, position, options);
   }
 
   /** Removes all records with a sequence number below `seq`. @throws {RaftKvError} STREAM_NOT_FOUND. */

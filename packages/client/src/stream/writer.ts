@@ -156,6 +156,10 @@ export class StreamWriter {
     await waitWithin(this.#settled(), options, notSettled);
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   #take(records: readonly NewRecord[], report: WriterCallback): Ticket {
     if (this.#closed) throw new RaftKvError("CLOSED", "the writer is closed");
     if (this.#failure !== null) throw brokenError(this.#failure);

@@ -23,6 +23,7 @@ export function openWatch<K extends Bytes>(
     wantPrevious: options.previous === true,
     noPut: options.noPut === true,
     noDelete: options.noDelete === true,
+    skipsStreams: options.skipStreams === true,
   };
   return new Watch(watches, query, {
     naming: { asText, prefixBytes: namespace === null ? 0 : namespace.prefix.length },

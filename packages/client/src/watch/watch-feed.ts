@@ -1,4 +1,5 @@
 import type { KeyRange } from "@raftkv/protocol";
+import { isChunkKey } from "../stream/records.js";
 import type { EventBatch, KeyNaming, Transaction, WatchEvent } from "./event-batch.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 
@@ -7,6 +8,7 @@ export interface WatchQuery {
   readonly wantPrevious: boolean;
   readonly noPut: boolean;
   readonly noDelete: boolean;
+  readonly skipsStreams?: boolean;
 }
 
 /** The memory that an event uses in addition to its key and value. */
@@ -128,10 +130,12 @@ export class WatchFeed {
   }
 
   #deliver(): void {
-    const events = this.#partial;
-    if (events.length === 0) return;
+    const all = this.#partial;
+    if (all.length === 0) return;
     this.#partial = [];
-    this.nextRevision = revisionOf(events) + 1;
+    this.nextRevision = revisionOf(all) + 1;
+    const events = this.query.skipsStreams === true ? all.filter(({ key }) => !isChunkKey(key)) : all;
+    if (events.length === 0) return;
     const consumer = this.#consumer;
     if (consumer !== null) {
       this.#consumer = null;

@@ -18,6 +18,8 @@ export interface WatchOptions {
   /** `noPut` omits put events, and `noDelete` omits delete events. */
   readonly noPut?: boolean;
   readonly noDelete?: boolean;
+  /** Omits the keys in which streams store their records. */
+  readonly skipStreams?: boolean;
   readonly signal?: AbortSignal;
   /** The size of unconsumed events at which the watch pauses until the loop catches up. Defaults to 16 MiB. */
   readonly maxQueuedBytes?: number;
@@ -124,6 +126,10 @@ export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<
   close(): void {
     this.#feed.discard();
     this.#set.end(this.#feed, null);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
   }
 
   #take(consumer: ItemConsumer<WatchEvent<K>>): void {

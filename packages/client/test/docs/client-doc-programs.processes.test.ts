@@ -15,6 +15,7 @@ const OPTIONS =
 
 /** Declarations that the documentation's snippets use without defining them. */
 const GIVEN = `
+import { z } from "zod";
 declare const client: Client;
 declare const endpoints: string[];
 declare function work(token: number, signal: AbortSignal): Promise<void>;
@@ -25,7 +26,7 @@ function programOf(texts: readonly string[]): string {
   const imports = new Set(["Client"]);
   const bodies = texts
     .flatMap((text) => [...text.matchAll(/^ *```[jt]s\n(.*?)^ *```$/gms)].map((found) => found[1] ?? ""))
-    .map((program) => program.replace(`${FS_IMPORT}\n`, ""))
+    .map((program) => program.replace(`${FS_IMPORT}\n`, "").replace('import { z } from "zod";', ""))
     .map((program) =>
       program.replace(/^import \{ (.*) \} from "(?:raftkv|@raftkv\/client)";$/gm, (_line, names: string) => {
         for (const name of names.split(", ")) imports.add(name);

@@ -99,10 +99,11 @@ export function authRoutes(member: LocalMember): Route[] {
     ),
     asyncRoute(member, Auth.RoleGet, async ({ role }, caller) => {
       const { roles } = await query(caller, { kind: "role", name: role });
-      return {
-        header: member.header(),
-        perm: roles.flatMap(({ permissions }) => permissions.map((one) => toPermission(one, role))),
-      };
+      // etcd has no access type for appending to streams.
+      const known = roles
+        .flatMap(({ permissions }) => permissions)
+        .filter(({ access }) => ACCESSES.includes(access));
+      return { header: member.header(), perm: known.map((one) => toPermission(one, role)) };
     }),
     asyncRoute(member, Auth.RoleList, async (_request, caller) => {
       const { roles } = await query(caller, { kind: "roles" });

@@ -18,13 +18,15 @@ export class Rights {
   readonly isRoot: boolean;
   readonly readable: KeySet;
   readonly writable: KeySet;
+  readonly #appendable: KeySet;
 
   constructor(permissions: readonly Permission[], isRoot: boolean) {
-    const without = (other: Permission["access"]): KeySet =>
-      new KeySet(permissions.filter(({ access }) => access !== other).map(({ range }) => range));
+    const keysWith = (...wanted: Permission["access"][]): KeySet =>
+      new KeySet(permissions.filter(({ access }) => wanted.includes(access)).map(({ range }) => range));
     this.isRoot = isRoot;
-    this.readable = without("write");
-    this.writable = without("read");
+    this.readable = keysWith("read", "readwrite");
+    this.writable = keysWith("write", "readwrite");
+    this.#appendable = keysWith("append", "write", "readwrite");
   }
 
   toReadKey(key: Uint8Array): Refused | null {
@@ -65,7 +67,7 @@ export class Rights {
       case "get":
         return this.toRead(op.range);
       case "append":
-        return this.toWriteStream(op.name);
+        return this.#appendable.covers(streamRange(op.name)) ? null : lacks("writeStream", op.name);
       case "txn":
         return this.toRun(op);
     }

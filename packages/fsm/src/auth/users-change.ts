@@ -34,7 +34,7 @@ const KINDS = [
   "roleAllow",
   "roleDeny",
 ] as const satisfies readonly UsersChange["kind"][];
-const ACCESSES = ["read", "write", "readwrite"] as const satisfies readonly Permission["access"][];
+const ACCESSES = ["read", "write", "readwrite", "append"] as const satisfies readonly Permission["access"][];
 
 export function writeUsersChange(writer: ByteWriter, change: UsersChange): void {
   writer.byte(KINDS.indexOf(change.kind) + 1);
@@ -95,7 +95,7 @@ export function writePermission(writer: ByteWriter, { access, range }: Permissio
 }
 
 export function readPermission(reader: ByteReader): Permission {
-  const access = ACCESSES[reader.byte() - 1] ?? reader.fail("the access mode is not in the range 1 to 3");
+  const access = ACCESSES[reader.byte() - 1] ?? reader.fail("the access mode is not in the range 1 to 4");
   return { access, range: readRange(reader) };
 }
 

@@ -20,7 +20,10 @@ import { NewerFormatError } from "../errors.js";
 export const LOG_FORMAT = 7;
 /** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
-/** From this format on, renewing a lease needs write permission on its keys, and "all keys" has one stored form. */
+/**
+ * From this format on, renewing a lease needs write permission on its keys, "all keys" has one stored form, and a role
+ * may have the access "append".
+ */
 export const PERMISSIONS_FORMAT = 7;
 /** Adds streams, counters, per-key expiry and the features that etcd's API needs. */
 export const STREAMS_FORMAT = 6;
@@ -46,8 +49,11 @@ export function formatOf(command: Command): number {
     case "expire":
     case "revisionRaise":
     case "alarm":
-    case "authChange":
       return STREAMS_FORMAT;
+    case "authChange":
+      return "permission" in command.change && command.change.permission.access === "append"
+        ? PERMISSIONS_FORMAT
+        : STREAMS_FORMAT;
     case "calendar":
     case "expiryResume":
     case "historyLimit":

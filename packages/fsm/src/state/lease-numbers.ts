@@ -12,6 +12,11 @@ export function isDueMark(lease: number): boolean {
   return lease >= DUE_MARKS_FROM && lease < HANDLES_FROM;
 }
 
+/** Returns the expiry time in a lease number, or null if the number stands for a lease. */
+export function dueTimeOf(lease: number): number | null {
+  return isDueMark(lease) ? lease - DUE_MARKS_FROM : null;
+}
+
 export function dueMark(dueMs: number): number {
   return Math.min(DUE_MARKS_FROM + dueMs, HANDLES_FROM - 1);
 }

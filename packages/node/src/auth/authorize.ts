@@ -33,7 +33,8 @@ export function authorizeRead(
   if (!users.enabled || request.op === Op.authQuery) return null;
   const rights = rightsOf(login, users);
   if (rights === null) return NO_LOGIN;
-  if (request.op === Op.get) return toDenial(rights.toReadKey(request.key));
+  if (request.op === Op.get || request.op === Op.keyTimeToLive)
+    return toDenial(rights.toReadKey(request.key));
   if (request.op === Op.range) return toDenial(rights.toRead(request.range));
   if (request.op === Op.txn) return toDenial(rights.toRun(request));
   if (request.op === Op.streamInfo) return toDenial(rights.toReadStream(request.name));

@@ -9,6 +9,7 @@ export type AccessLevel = "anybody" | "login" | "root";
  *
  * - `read`, `write`, `readwrite`: that permission on the whole key, range or stream. Returning previous values also
  * requires `read`, and a put with a lease also requires `leaseWrite`.
+ * - `append`: `append` or `write` on the whole stream.
  * - `parts`: the permissions of every compare and every operation in both branches.
  * - `leaseWrite`: write permission on all keys of the lease.
  * - `leaseRead`: read permission on all keys of the lease, if the request asks for the keys.
@@ -21,6 +22,7 @@ export type Need =
   | "read"
   | "write"
   | "readwrite"
+  | "append"
   | "parts"
   | "leaseWrite"
   | "leaseRead"
@@ -47,12 +49,13 @@ export const NEEDS: {
     catalog: "login",
     leaderLeasesShow: "login",
     get: "read",
+    keyTimeToLive: "read",
     range: "read",
     watch: "read",
     streamInfo: "read",
     put: "write",
     delete: "write",
-    append: "write",
+    append: "append",
     streamChange: "write",
     increment: "readwrite",
     txn: "parts",

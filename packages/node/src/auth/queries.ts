@@ -1,5 +1,5 @@
 import type { User, UsersView } from "@raftkv/fsm";
-import type { AuthQuery, AuthView, RoleInfo, UserInfo } from "@raftkv/protocol";
+import type { AuthQuery, AuthView, Permission, RoleInfo, UserInfo } from "@raftkv/protocol";
 import type { RequestRefusal } from "../base/refusals.js";
 import { authorize } from "./authorize.js";
 import type { Login } from "./login.js";
@@ -41,6 +41,15 @@ export function answerQuery(
         return { code: "ROLE_NOT_FOUND", message: `there is no role ${quoted(query.name)}` };
       return { ...view, roles: [roleInfo(name)] };
   }
+}
+
+/** Leaves out the permissions that older clients cannot decode. Showing them as `write` would let a copy grant too much. */
+export function withoutAppendAccess(view: AuthView): AuthView {
+  const known = ({ access }: Permission): boolean => access !== "append";
+  return {
+    ...view,
+    roles: view.roles.map(({ name, permissions }) => ({ name, permissions: permissions.filter(known) })),
+  };
 }
 
 function userInfo({ name, roles, secret }: User): UserInfo {

@@ -74,7 +74,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
   #greeted = false;
-  #takesWarnings = false;
+  isOld = true;
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
@@ -173,7 +173,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
 
   warn(code: string, message: string): void {
     this.#host.address.lines.warn(code, { remote: this.#remote, code }, message);
-    if (this.#takesWarnings && !this.#closed) this.#send(encodeWarning(code, message));
+    if (!this.isOld && !this.#closed) this.#send(encodeWarning(code, message));
   }
 
   get closed(): boolean {
@@ -315,7 +315,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (login !== null) this.login = login;
     this.#send(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
-    this.#takesWarnings = answer.version >= VERSION_OF_WARNINGS;
+    this.isOld = answer.version < VERSION_OF_WARNINGS;
     this.#greeted = true;
   }
 

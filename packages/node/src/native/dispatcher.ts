@@ -82,6 +82,7 @@ export class NativeDispatcher {
       case Op.streamInfo:
       case Op.streamList:
       case Op.expiryList:
+      case Op.keyTimeToLive:
         this.#reads.serve(request, requester);
         return;
       case Op.memberList:

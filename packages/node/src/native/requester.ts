@@ -7,6 +7,8 @@ import type { Reader } from "../service/reads/read-path.js";
 export interface Requester extends Reader, WriteOrigin {
   /** Absent for an anonymous client. */
   login?: Login;
+  /** Whether the client speaks the protocol of 0.2.0 or earlier. */
+  readonly isOld?: boolean;
   /** Sends a warning, if the client's protocol version supports them. */
   warn?(code: string, message: string): void;
   /** `bytes` is the approximate size of the keys and values in the reply. */

@@ -35,6 +35,7 @@ export interface TestCluster {
   restart(name: string): Promise<void>;
   /** Stops all nodes and deletes their data. Idempotent. */
   close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
@@ -78,6 +79,7 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
   const known = (name: string): string => nodes.option(name).name;
   const knownBy = Math.floor(names.length / 2) + 1;
   let closing: Promise<void> | null = null;
+  const close = (): Promise<void> => (closing ??= nodes.close());
   return {
     names,
     endpoints: names.map(endpoint),
@@ -90,6 +92,7 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
       await nodes.stop(known(name));
       await nodes.start(name);
     },
-    close: () => (closing ??= nodes.close()),
+    close,
+    [Symbol.asyncDispose]: close,
   };
 }

@@ -55,6 +55,7 @@ export const REQUESTS: Readonly<Record<keyof typeof Op, WireRequest>> = {
     linearizable: true,
   }),
   streamChange: wire.streamChangeRequest(1, 0, STREAM, { kind: "trim", seq: 0 }),
+  keyTimeToLive: wire.keyTimeToLiveRequest(1, 0, KEY),
   expiryList: wire.expiryListRequest(1, 0, null),
   leaseGrant: wire.leaseGrantRequest(1, 0, 600_000),
   leaseKeepAlive: wire.leaseKeepAliveRequest(1, 0, [LEASE]),

@@ -33,7 +33,7 @@ export const UPKEEP: readonly Mutant[] = [
     "Math.max(...plausible)",
   ]),
   gate("F10", "new commands are proposed before their format is in force", [
-    "settings.logFormat >= STREAMS_FORMAT",
-    "settings.logFormat >= STREAMS_FORMAT - 1",
+    "mayPass = format <= this.#format",
+    "mayPass = format <= this.#format + 1",
   ]),
 ];

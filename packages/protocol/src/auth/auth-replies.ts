@@ -70,6 +70,6 @@ function roleFromWire(value: unknown): RoleInfo {
 function permissionFromWire(value: unknown): Permission {
   const [kind, start, end] = tuple(value, 3, "a permission");
   const access = ACCESSES[count(kind, "the access") - 1];
-  if (access === undefined) throw new ProtocolError(`the access is ${describe(kind)}: 1 to 3 are known`);
+  if (access === undefined) throw new ProtocolError(`the access is ${describe(kind)}: 1 to 4 are known`);
   return { access, range: { start: bytes(start, "a key"), end: end === null ? null : bytes(end, "a key") } };
 }

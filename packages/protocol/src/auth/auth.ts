@@ -93,4 +93,9 @@ export interface AuthQueryReply extends AuthView {
 export type AuthReply = LoginReply | AuthChangeReply | AuthQueryReply;
 
 /** An access type's wire number is its 1-based position in this list. */
-export const ACCESSES = ["read", "write", "readwrite"] as const satisfies readonly Permission["access"][];
+export const ACCESSES = [
+  "read",
+  "write",
+  "readwrite",
+  "append",
+] as const satisfies readonly Permission["access"][];

@@ -225,6 +225,11 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.authChange:
     case Op.authQuery:
       return authReplyFromWire(requestId, op, fields);
+    case Op.keyTimeToLive: {
+      tuple(fields, 4, "a key's time to live");
+      const remainingMs = fields[3] === null ? null : toTtl(fields[3]);
+      return { requestId, op, exists: boolean(fields[2], "whether the key exists"), remainingMs };
+    }
     case Op.expiryList: {
       tuple(fields, 4, "the list of expiring keys");
       const keys = list(fields[2], "the keys").map((item) => {

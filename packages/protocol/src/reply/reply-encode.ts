@@ -82,6 +82,14 @@ export function expiryListReply(
   return [requestId, Op.expiryList, keys.map(({ key, remainingMs }) => [key, remainingMs]), next];
 }
 
+export function keyTimeToLiveReply(
+  requestId: number,
+  exists: boolean,
+  remainingMs: number | null,
+): WireReply {
+  return [requestId, Op.keyTimeToLive, exists, remainingMs];
+}
+
 export function leaseGrantReply(requestId: number, lease: number, ttlMs: number): WireReply {
   return [requestId, Op.leaseGrant, lease, ttlMs];
 }

@@ -210,6 +210,12 @@ export interface ExpiringKey {
   /** The time until the key expires, or 0 if its deletion is already due. */
   readonly remainingMs: number;
 }
+export interface KeyTimeToLiveReply extends ReplyFields {
+  readonly op: typeof Op.keyTimeToLive;
+  readonly exists: boolean;
+  /** Null if the key is missing or does not expire. */
+  readonly remainingMs: number | null;
+}
 export interface ExpiryListReply extends ReplyFields {
   readonly op: typeof Op.expiryList;
   /** The keys, soonest to expire first. */
@@ -264,5 +270,6 @@ export type Reply =
   | StreamListReply
   | RevisionRaiseReply
   | ExpiryListReply
+  | KeyTimeToLiveReply
   | AuthReply
   | ErrorReply;

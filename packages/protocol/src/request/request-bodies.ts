@@ -69,6 +69,7 @@ export const FIELDS: readonly (number | undefined)[] = [
   4, // login
   4, // authChange
   4, // authQuery
+  4, // keyTimeToLive
 ];
 
 /** These operations may have one more field than FIELDS specifies. */
@@ -177,6 +178,8 @@ function toRareBody(
       return { requestId, op, deadlineMs, change: wantAuthChange(fields[3], limits) };
     case Op.authQuery:
       return { requestId, op, deadlineMs, query: wantAuthQuery(fields[3]) };
+    case Op.keyTimeToLive:
+      return { requestId, op, deadlineMs, key: wantKey(fields[3], limits) };
     case Op.expiryList:
       return { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
     case Op.leaseGrant: {

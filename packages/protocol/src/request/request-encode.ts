@@ -63,6 +63,10 @@ export function expiryListRequest(id: number, deadlineMs: number, after: Uint8Ar
   return [id, Op.expiryList, deadlineMs, after];
 }
 
+export function keyTimeToLiveRequest(id: number, deadlineMs: number, key: Uint8Array): WireRequest {
+  return [id, Op.keyTimeToLive, deadlineMs, key];
+}
+
 export function getRequest(
   id: number,
   deadlineMs: number,

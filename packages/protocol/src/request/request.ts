@@ -181,6 +181,10 @@ export interface RevisionRaiseRequest extends RequestFields {
   /** Whether to compact all earlier revisions. */
   readonly compact: boolean;
 }
+export interface KeyTimeToLiveRequest extends RequestFields {
+  readonly op: typeof Op.keyTimeToLive;
+  readonly key: Uint8Array;
+}
 export interface ExpiryListRequest extends RequestFields {
   readonly op: typeof Op.expiryList;
   /** The `next` cursor of the previous page. */
@@ -196,6 +200,7 @@ export type ClientRequest =
   | StreamListRequest
   | RevisionRaiseRequest
   | ExpiryListRequest
+  | KeyTimeToLiveRequest
   | PutRequest
   | GetRequest
   | DeleteRequest

@@ -14,7 +14,7 @@ import { bytesFields, sayJson, sayTable } from "../../output/output.js";
 import { clusterOptions, encodingOption } from "../options.js";
 import { nameOf, namedOptions, sayDone, withAuth } from "./options.js";
 
-const ACCESSES: readonly Access[] = ["read", "write", "readwrite"];
+const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];
 
 interface RoleArguments extends ClusterOptions {
   readonly name: string;
@@ -146,6 +146,10 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           .example(
             "$0 role allow invoices readwrite invoices/ --prefix",
             "covers keys, streams and locks with this prefix",
+          )
+          .example(
+            "$0 role allow shop append outbox/ --prefix",
+            "may append to these streams, but not trim or delete them",
           ),
       (argv) => {
         chosen.action = () => allow(context, argv);

@@ -1,4 +1,4 @@
-import type { StreamInfo } from "@raftkv/client";
+import type { ConsumerLag, StreamInfo } from "@raftkv/client";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
@@ -24,7 +24,7 @@ function shownTime(timestampMs: number): string | null {
   return timestampMs === 0 ? null : new Date(timestampMs).toISOString();
 }
 
-function infoLines(info: StreamInfo<string>): string[] {
+function infoLines(info: StreamInfo<string>, lag: ConsumerLag | null): string[] {
   const duration = (ms: number): string | null => (ms === 0 ? null : formatLongDuration(ms));
   const fields = {
     name: shownText(info.name),
@@ -40,6 +40,11 @@ function infoLines(info: StreamInfo<string>): string[] {
     "keep-bytes": info.keepBytes || null,
     "keep-records": info.keepRecords || null,
     "delete-empty": duration(info.deleteEmptyMs),
+    ...(lag !== null && {
+      "consumer-next": lag.next,
+      "lag-records": lag.records,
+      "lag-time": duration(lag.behindMs),
+    }),
   };
   const width = Math.max(...Object.keys(fields).map((name) => name.length));
   return Object.entries(fields).map(([name, value]) => `${name.padEnd(width)}  ${value ?? "-"}`);
@@ -50,19 +55,33 @@ export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Arg
     "info <name>",
     "show a stream's sequence numbers, size, fence and settings",
     (command) =>
-      streamOptions(command).example(
-        "$0 stream info orders --json",
-        "exits with 1 if the stream does not exist",
-      ),
+      streamOptions(command)
+        .option("consumer", textOption("also show the lag of the consumer with this position key"))
+        .example("$0 stream info orders --json", "exits with 1 if the stream does not exist")
+        .example(
+          "$0 stream info orders --consumer totals/position",
+          "how many records the consumer has yet to handle",
+        ),
     (argv) => {
       chosen.action = async () => {
         const name = nonEmptyText("NAME", argv.name);
-        const info = await withClient(context, argv, (client, timeoutMs) =>
-          client.stream(name).info({ timeoutMs }),
-        );
+        const key = argv.consumer === undefined ? null : nonEmptyText("--consumer", argv.consumer);
+        const [lag, info] = await withClient(context, argv, async (client, timeoutMs) => {
+          const stream = client.stream(name);
+          return [
+            key === null ? null : await stream.lag(key, { timeoutMs }),
+            await stream.info({ timeoutMs }),
+          ] as const;
+        });
         if (info === null) throw streamNotFound(name);
-        if (argv.json) sayJson(context, info);
-        else say(context, infoLines(info).join("\n"));
+        if (key !== null && lag === null)
+          throw new CliError(
+            "KEY_NOT_FOUND",
+            EXIT.negative,
+            `no consumer has stored a position in ${JSON.stringify(key)}`,
+          );
+        if (argv.json) sayJson(context, lag === null ? info : { ...info, consumer: lag });
+        else say(context, infoLines(info, lag).join("\n"));
         return EXIT.done;
       };
     },

@@ -1,9 +1,11 @@
+import { dueTimeOf } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import {
   Op,
   authQueryReply,
   catalogReply,
   getReply,
+  keyTimeToLiveReply,
   leaseListReply,
   leaseTimeToLiveReply,
   rangeReply,
@@ -13,6 +15,7 @@ import type {
   AuthQueryRequest,
   CatalogRequest,
   GetRequest,
+  KeyTimeToLiveRequest,
   LeaseListRequest,
   LeaseTimeToLiveRequest,
   Limits,
@@ -22,7 +25,7 @@ import type {
 } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
-import { answerQuery } from "../../auth/queries.js";
+import { answerQuery, withoutAppendAccess } from "../../auth/queries.js";
 import { notLeader } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { ServingData } from "../../group/serving.js";
@@ -44,6 +47,7 @@ export type ReadOperation =
   /** Only a read-only transaction. */
   | TxnRequest
   | LeaseTimeToLiveRequest
+  | KeyTimeToLiveRequest
   | LeaseListRequest
   | CatalogRequest
   | AuthQueryRequest
@@ -90,7 +94,10 @@ export class Reads {
     const { requestId } = request;
     // Only the leader runs the expiry clock, so only the leader knows the time left on a lease or a key (F5).
     const needsLeader =
-      request.op === Op.leaseList || request.op === Op.leaseTimeToLive || request.op === Op.expiryList;
+      request.op === Op.leaseList ||
+      request.op === Op.leaseTimeToLive ||
+      request.op === Op.expiryList ||
+      request.op === Op.keyTimeToLive;
     if (needsLeader && !group.leads) return notLeader(group.leader);
     switch (request.op) {
       case Op.range:
@@ -103,9 +110,12 @@ export class Reads {
         return leaseListReply(requestId, machine.leases(group.logTimeMs));
       case Op.leaseTimeToLive:
         return this.#lease(request, requester, data);
+      case Op.keyTimeToLive:
+        return timeToLiveOf(request, data);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
-        return "code" in view ? view : authQueryReply(requestId, view);
+        if ("code" in view) return view;
+        return authQueryReply(requestId, requester.isOld === true ? withoutAppendAccess(view) : view);
       }
       default:
         return listingReply(request, data, requester.login, context);
@@ -165,7 +175,7 @@ class NativeRead implements PathRead<Answer> {
 
   get isAlwaysSmall(): boolean {
     const { op } = this.#request;
-    return !this.isLarge && (op === Op.leaseTimeToLive || op === Op.catalog);
+    return !this.isLarge && (op === Op.leaseTimeToLive || op === Op.keyTimeToLive || op === Op.catalog);
   }
 
   denial(users: UsersView): RequestRefusal | null {
@@ -197,7 +207,26 @@ class NativeRead implements PathRead<Answer> {
   }
 }
 
+function timeToLiveOf(
+  { key, requestId }: KeyTimeToLiveRequest,
+  { group, machine, store }: ServingData,
+): WireReply {
+  const entry = store.get(key);
+  if (entry === null || entry.lease === 0) return keyTimeToLiveReply(requestId, entry !== null, null);
+  const dueMs = dueTimeOf(entry.lease);
+  const remainingMs =
+    dueMs === null
+      ? (machine.lease(entry.lease, group.logTimeMs)?.remainingMs ?? 0)
+      : dueMs - group.logTimeMs - machine.calendar.skippedMs;
+  return keyTimeToLiveReply(requestId, true, Math.max(0, remainingMs));
+}
+
 function isLarge(request: ReadOperation): boolean {
   if (request.op === Op.leaseTimeToLive) return request.withKeys;
-  return request.op !== Op.get && request.op !== Op.catalog && request.op !== Op.leaseList;
+  return (
+    request.op !== Op.get &&
+    request.op !== Op.catalog &&
+    request.op !== Op.leaseList &&
+    request.op !== Op.keyTimeToLive
+  );
 }

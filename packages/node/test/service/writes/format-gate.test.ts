@@ -9,7 +9,7 @@ const NEW: Command = { kind: "increment", key: Buffer.from("n"), by: 1, ttlMs: 0
 const OLD: Command = { kind: "delete", range: rangeOfKey(Buffer.from("n")), wantPrevious: false };
 const HOUR_MS = 3_600_000;
 
-describe("the gate of log format 6 (F10)", () => {
+describe("the gate of new log formats (F10)", () => {
   let group: { leads: boolean; formatOfAll: number | null };
   let settings: { logFormat: number };
   let gate: FormatGate;
@@ -53,6 +53,17 @@ describe("the gate of log format 6 (F10)", () => {
     group.formatOfAll = 5;
     pass("new", NEW);
     expect(seen).to.deep.equal(["new NOT_UPGRADED"]);
+  });
+
+  it("refuses the access type append while a member runs 0.2.0, and lets older commands pass", () => {
+    const permission = { access: "append", range: rangeOfKey(Buffer.from("n")) } as const;
+    const allow: Command = { kind: "authChange", change: { kind: "roleAllow", name: "r", permission } };
+    settings.logFormat = 6;
+    pass("allow", allow);
+    pass("new", NEW);
+    settings.logFormat = group.formatOfAll = 7;
+    pass("later", allow);
+    expect(seen).to.deep.equal(["allow NOT_UPGRADED", "new", "later"]);
   });
 
   it("refuses after a wait while a member has not told its format", () => {

@@ -1,0 +1,133 @@
+import { put, touch } from "@raftkv/client";
+import type { Stm } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { realCluster } from "./support/real-cluster.js";
+
+const HOUR = 3_600;
+const codeOf = (work: Promise<unknown>): Promise<string> =>
+  work.then(
+    () => "none",
+    ({ code }) => code,
+  );
+
+describe("The time to live of one key", () => {
+  const real = realCluster({ nodes: 1 });
+  /** Rounding to hours keeps the test's own speed out of the result. */
+  const hoursOf = async (key: string): Promise<number | "missing" | "never"> => {
+    const found = await real.client.timeToLive(key);
+    if (found === null) return "missing";
+    return found.remainingMs === null ? "never" : Math.round(found.remainingMs / 1000 / HOUR);
+  };
+  const stateOf = async (key: string) => [(await real.client.get(key))?.text(), await hoursOf(key)];
+
+  it("is reported for a TTL, a lease, a plain key and a missing key, also in a namespace", async () => {
+    const { client } = real;
+    await using lease = await client.lease({ ttlSeconds: 3 * HOUR });
+    await client
+      .txn()
+      .then(put("a/ttl", "", { ttlSeconds: 2 * HOUR }), put("a/lease", "", { lease }), put("a/plain", ""))
+      .commit();
+    expect(await Promise.all(["a/ttl", "a/lease", "a/plain", "a/none"].map(hoursOf))).to.deep.equal([
+      2,
+      3,
+      "never",
+      "missing",
+    ]);
+    expect(await client.namespace("a/").timeToLive("plain")).to.deep.equal({ remainingMs: null });
+  });
+
+  it("is replaced by a touch, which keeps the value and creates nothing", async () => {
+    const { client } = real;
+    await client.put("b", "kept", { ttlSeconds: HOUR });
+    expect(await client.touch("b", { ttlSeconds: 5 * HOUR })).to.equal(true);
+    expect(await stateOf("b")).to.deep.equal(["kept", 5]);
+    await client
+      .txn()
+      .then(touch("b", { ttlSeconds: 0.01 }))
+      .commit();
+    await until("the key expires", async () => (await client.get("b")) === null);
+    expect(await client.touch("b", { ttlSeconds: HOUR })).to.equal(false);
+    expect(await codeOf(client.touch("b", undefined as never))).to.equal("INVALID_ARGUMENT");
+    expect(await hoursOf("b")).to.equal("missing");
+  });
+
+  it("is kept by a put with keepTtl, and only by that", async () => {
+    const { client } = real;
+    expect(await codeOf(client.put("c", "1", { keepTtl: true }))).to.equal("KEY_NOT_FOUND");
+    await client.put("c", "1", { ttlSeconds: HOUR });
+    await client.put("c", "2", { keepTtl: true });
+    await client.stm((tx) => tx.put("c", "3", { keepTtl: true }));
+    expect(await codeOf(client.put("c", "4", { keepTtl: true, ttlSeconds: 1 }))).to.equal("INVALID_ARGUMENT");
+    expect(await stateOf("c")).to.deep.equal(["3", 1]);
+    await client.stm((tx) => tx.put("c", "5"));
+    expect(await stateOf("c")).to.deep.equal(["5", "never"]);
+  });
+
+  it("is kept by an increment with onlyIfExists, which creates nothing", async () => {
+    const { client } = real;
+    expect(await client.increment("d", { by: -1, onlyIfExists: true })).to.equal(null);
+    expect(await hoursOf("d")).to.equal("missing");
+    await client.increment("d", { by: 5, ttlSeconds: HOUR });
+    expect((await client.increment("d", { by: -1, onlyIfExists: true }))?.value).to.equal(4);
+    expect(await stateOf("d")).to.deep.equal(["4", 1]);
+  });
+
+  const steps: Record<string, (tx: Stm, key: string) => void> = {
+    increment: (tx, key) => tx.increment(key, { by: 2, ttlSeconds: 2 * HOUR }),
+    put: (tx, key) => tx.put(key, "100", { ttlSeconds: 3 * HOUR }),
+    keep: (tx, key) => tx.put(key, "200", { keepTtl: true }),
+    delete: (tx, key) => tx.delete(key),
+  };
+  for (const [first, one] of Object.entries(steps))
+    it(`is the same whether ${first} and a second write share an stm transaction or not`, async () => {
+      const { client } = real;
+      for (const [second, two] of Object.entries(steps)) {
+        const [apart, together] = [`${first}/${second}/apart`, `${first}/${second}/together`];
+        for (const key of [apart, together]) await client.put(key, "10", { ttlSeconds: HOUR });
+        await client.stm((tx) => one(tx, apart));
+        const code = await codeOf(client.stm((tx) => two(tx, apart)));
+        const both = client.stm(async (tx) => {
+          one(tx, together);
+          two(tx, together);
+          return (await tx.get(together))?.text();
+        });
+        expect(await codeOf(both), second).to.equal(code);
+        if (code !== "none") continue;
+        expect(await stateOf(together), second).to.deep.equal(await stateOf(apart));
+        expect(await both, second).to.equal((await stateOf(apart))[0]);
+      }
+    });
+});
+
+describe("await using", () => {
+  const real = realCluster({ nodes: 1 });
+
+  it("releases, revokes, resigns and closes, also when the block throws", async () => {
+    const { client } = real;
+    const other = await real.connect();
+    const watch = client.watch("k");
+    const block = async (): Promise<void> => {
+      await using _client = other;
+      await using _watch = watch;
+      await using _lock = await other.lock("held/lock");
+      await using lease = await other.lease({ ttlSeconds: HOUR });
+      await using election = other.election("held/election");
+      await using appender = other.appender();
+      await using writer = other.stream("written").writer();
+      await other.put("held/leased", "", { lease });
+      await election.campaign("me");
+      await appender.append([put("appended", "1")], () => {});
+      await writer.append([{ body: "1" }], () => {});
+      expect(await client.count({ prefix: "held/" })).to.equal(3);
+      throw Object.assign(new Error("the work failed"), { code: "OWN" });
+    };
+    expect(await codeOf(block())).to.equal("OWN");
+    expect(await client.count({ prefix: "held/" })).to.equal(0);
+    expect([
+      (await client.get("appended"))?.text(),
+      (await client.stream("written").tail()).next,
+    ]).to.deep.equal(["1", 1]);
+    expect([watch.endReason, await codeOf(other.get("k"))]).to.deep.equal(["closed", "CLOSED"]);
+  });
+});
