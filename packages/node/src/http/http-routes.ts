@@ -202,7 +202,7 @@ async function history(
     // The leader can answer before this node has applied the new limit.
     reason = await unreadyReason(options);
   }
-  if (reason === null) await monitor?.measure();
+  if (reason === null) await monitor?.measureBriefly();
   if (reason === null && monitor?.status) json(response, 200, monitor.status);
   else json(response, 503, { error: reason ?? "this node holds no data" });
 }

@@ -20,25 +20,54 @@ interface Source {
  * LevelDB's index locates each sample, so the data that is read does not grow with the store.
  */
 export async function oldVersionsShare(source: Source, revision: number): Promise<number> {
-  const bytesUpTo = (last: number): Promise<number> => {
-    const { gte, lt } = changesIn(0, last + 1);
-    return source.database.approximateSize(gte, lt);
-  };
-  const total = await bytesUpTo(revision);
-  let [found, sum, low] = [0, 0, 0];
-  for (let sample = 0; sample < SAMPLES && total > 0; sample++) {
-    const offset = (total * (sample + 0.5)) / SAMPLES;
-    for (let high = revision; low < high;) {
-      const middle = low + Math.floor((high - low) / 2);
-      if ((await bytesUpTo(middle)) > offset) high = middle;
-      else low = middle + 1;
-    }
-    const share = await shareAt(source, low, revision);
-    if (share === null) break;
+  const index = new SizeIndex(source.database, revision);
+  const total = await index.bytesUpTo(revision);
+  if (total === 0) return 0;
+  // The searches run together, because every step waits for a turn of the event loop, which is long on a busy node.
+  const spans = await Promise.all(
+    Array.from({ length: SAMPLES }, (_, sample) => {
+      const offset = (total * (sample + 0.5)) / SAMPLES;
+      return Promise.all([index.revisionAt(offset), index.revisionAt(offset + BYTES_PER_SAMPLE)]);
+    }),
+  );
+  let [found, sum] = [0, 0];
+  for (const [from, last] of spans) {
+    const share = await shareAt(source, from, last);
+    // A span without changes has been collected, and its space is about to be freed.
+    if (share === null) continue;
     found += 1;
     sum += share;
   }
   return found === 0 ? 0 : sum / found;
+}
+
+/** Maps offsets in the changes on disk to revisions. The searches share the sizes that they have asked LevelDB for. */
+class SizeIndex {
+  readonly #database: Database;
+  readonly #revision: number;
+  readonly #sizes = new Map<number, Promise<number>>();
+
+  constructor(database: Database, revision: number) {
+    this.#database = database;
+    this.#revision = revision;
+  }
+
+  bytesUpTo(last: number): Promise<number> {
+    const { gte, lt } = changesIn(0, last + 1);
+    const size = this.#sizes.get(last) ?? this.#database.approximateSize(gte, lt);
+    this.#sizes.set(last, size);
+    return size;
+  }
+
+  async revisionAt(offset: number): Promise<number> {
+    let [low, high] = [0, this.#revision];
+    while (low < high) {
+      const middle = low + Math.floor((high - low) / 2);
+      if ((await this.bytesUpTo(middle)) > offset) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
 }
 
 /** Samples the first pack of changes in the revisions [from, last]. Returns null if those revisions have no changes. */

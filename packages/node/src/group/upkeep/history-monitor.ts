@@ -1,12 +1,13 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { Store } from "@raftkv/store";
-import { performance } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import { MIB } from "../../settings/knobs/knob.js";
 import { isStoreGone } from "./store-gone.js";
 
 const FIRST_MEASUREMENT_MS = 10_000;
 const MEASUREMENT_MS = 60_000;
+const BRIEFLY_MS = 2_000;
 const WARNING_MS = 3_600_000;
 /** Less history than this is not worth an operator's attention, however small the rest of the store is. */
 const ALARM_BYTES = 16 * MIB;
@@ -71,11 +72,22 @@ export class HistoryMonitor {
   tick(nowMs: number): void {
     if (nowMs < this.#measureAtMs) return;
     this.#measureAtMs = nowMs + MEASUREMENT_MS;
-    void this.measure();
+    void this.#measureOnce();
   }
 
-  /** Brings `status` up to date. Concurrent calls share one measurement. */
-  measure(): Promise<void> {
+  /** Brings `status` up to date, unless the node is too busy to do so before a client would give up. */
+  measureBriefly(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, BRIEFLY_MS);
+      void this.#measureOnce().then(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+    });
+  }
+
+  /** Concurrent calls share one measurement. */
+  #measureOnce(): Promise<void> {
     this.#measuring ??= this.#measure()
       .catch((error: unknown) => {
         if (!isStoreGone(error)) this.#options.onFailed(error);
