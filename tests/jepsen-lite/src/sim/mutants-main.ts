@@ -1,8 +1,10 @@
 // `npm run mutants whole`
+import { spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { ProgramError, UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
 import type { Mutant, Values } from "@raftkv/kit";
+import { ROOT, misfitOf } from "@raftkv/kit/sim";
 import type { Bundle } from "@raftkv/kit/sim";
 import { build, load } from "./build.js";
 import type { RunSeed } from "./build.js";
@@ -93,6 +95,26 @@ async function hunt(mutant: Mutant, search: Search): Promise<boolean> {
   return false;
 }
 
+/** Runs the mutant's `*.sim.test.ts` files, first with the mutant and then without it, and prints the verdict. */
+function runTests(mutant: Mutant, tests: readonly string[], seed: number): boolean {
+  const title = `${mutant.rule} ${mutant.says}`;
+  const patch = { ...mutant, file: `packages/${mutant.file}` };
+  const misfit = misfitOf(patch);
+  if (misfit !== null) throw new ProgramError(`${title}: ${misfit}`, EXIT_MISFIT);
+  const test = (patches: readonly object[], ...args: string[]) =>
+    spawnSync(process.execPath, ["scripts/run.mjs", "test", ...tests, ...args], {
+      cwd: ROOT,
+      encoding: "utf8",
+      env: { ...process.env, RAFTKV_SEED: String(seed), RAFTKV_TEST_PATCHES: JSON.stringify(patches) },
+    });
+  const failed = /^ +1\) (.+)$/m.exec(test([patch], "--bail").stdout)?.[1];
+  const isCaught = failed !== undefined && test([], "--fgrep", failed).status === 0;
+  log(
+    `${title}: ${isCaught ? `fails "${failed}"` : failed === undefined ? "survives" : "its test fails without it too"}`,
+  );
+  return isCaught;
+}
+
 async function run(options: Options): Promise<boolean> {
   const { jobs, only, seconds } = options;
   const chosen = MUTANTS.filter(
@@ -104,7 +126,10 @@ async function run(options: Options): Promise<boolean> {
   const brokenSeeds = new Set<number>();
   const search = { from, seconds, jobs, brokenSeeds, runUnmutated: load(await build(null)) };
   let killed = 0;
-  for (const mutant of chosen) if (await hunt(mutant, search)) killed += 1;
+  for (const mutant of chosen) {
+    const { tests } = mutant;
+    if (tests === undefined ? await hunt(mutant, search) : runTests(mutant, tests, from)) killed += 1;
+  }
   if (brokenSeeds.size > 0) log(`these seeds fail without a mutant: ${[...brokenSeeds].join(", ")}`);
   log(`${chosen.length} mutants, ${killed} killed`);
   return killed === chosen.length && brokenSeeds.size === 0;

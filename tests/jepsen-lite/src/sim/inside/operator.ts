@@ -10,7 +10,7 @@ import type { Plan } from "./plan.js";
 const ELECTED = /^info: leader in term (\d+),/;
 const RESTART_MS = 500;
 /** A change of members must succeed within this time, which is far longer than the faults last. */
-const CHANGE = { limitMs: 120_000, everyMs: 300 };
+export const CHANGE = { limitMs: 120_000, everyMs: 300 };
 
 /** Does what a person and a service manager do for a cluster: restarts nodes, changes members and reads the logs. */
 export class Operator {
@@ -22,6 +22,8 @@ export class Operator {
   flipped: string | null = null;
   /** The member whose log is damaged or gone. */
   lost: string | null = null;
+  /** The member whose log is damaged or gone, and whose node is to come back by itself with --auto. */
+  returning: string | null = null;
   readonly mayRunOutOfSpace = new Set<string>();
   readonly #cluster: SimulatedCluster;
   readonly #plan: Plan;
@@ -91,6 +93,21 @@ export class Operator {
     if (!isAddedFirst) await this.add(isWitness);
   }
 
+  /** Lets an empty node take a member's place with `members.replace`. */
+  async replaceInPlace(name: string): Promise<void> {
+    const cluster = this.#cluster;
+    cluster.world.tell("fault", `${name} is replaced in place`);
+    cluster.wipe(name);
+    cluster.configure(name, { init: false, join: true });
+    this.lost = null;
+    await this.#insist(
+      `${name} is replaced`,
+      async ({ members }) => (await members.replace(name)).length > 0,
+    );
+    this.revive(name);
+    await this.#awaitVote(name);
+  }
+
   async add(witness: boolean): Promise<void> {
     const cluster = this.#cluster;
     const name = `n${(this.#count += 1)}`;
@@ -102,9 +119,7 @@ export class Operator {
       return true;
     });
     this.revive(name);
-    await this.#insist(`${name} gets its vote`, async ({ members }) =>
-      (await members.list()).some((member) => member.name === name && member.role === "voter"),
-    );
+    await this.#awaitVote(name);
   }
 
   async remove(name: string): Promise<void> {
@@ -118,6 +133,12 @@ export class Operator {
     await pause(this.#random.magnitude(1, 2_000));
     cluster.kill(name);
     cluster.machines.delete(name);
+  }
+
+  #awaitVote(name: string): Promise<void> {
+    return this.#insist(`${name} gets its vote`, async ({ members }) =>
+      (await members.list()).some((member) => member.name === name && member.role === "voter"),
+    );
   }
 
   async #insist(what: string, act: (client: Client) => Promise<boolean>): Promise<void> {
@@ -136,6 +157,8 @@ export class Operator {
   }
 
   #isExcused(name: string, text: string): boolean {
+    // A node with a damaged log exits if it finds too few other members, and tries again at its next start.
+    if (name === this.returning && /^(?:WAL|LOG)_CORRUPT/.test(text)) return true;
     // A node exits if a received store is damaged before it is installed. The next start heals that store.
     if (name === this.flipped && /StoreCorruptError[^]*exchange/.test(text)) return true;
     return this.mayRunOutOfSpace.has(name) && /ENOSPC|No space left/i.test(text);

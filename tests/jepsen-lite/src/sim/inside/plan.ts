@@ -6,10 +6,12 @@ import type { Overrides } from "../outcome.js";
 import { FAULTS } from "./faults/all.js";
 import { ambush } from "./faults/ambush.js";
 import type { Fault } from "./faults/fault.js";
+import { logDamage, wipe } from "./faults/losses.js";
 import { WORKLOADS, compatible } from "./workloads/all.js";
 import type { Workload } from "./workloads/workload.js";
 
 const KIB = 1024;
+const AUTO_SHARE = 0.3;
 /** The checkers of leases and of ages allow for a drift of one percent. */
 const DRIFT_MAX = 0.004;
 /** These workloads do not depend on old revisions, so the leader may compact the history under them. */
@@ -37,6 +39,8 @@ const SHORT_LOG = {
 
 export interface Plan {
   readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
+  /** Whether the nodes run with --auto. */
+  readonly isAuto: boolean;
   readonly electionTimeoutMs: number;
   readonly workloads: readonly Workload[];
   /** The longest pause of a client between two operations. */
@@ -64,7 +68,11 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (workloads.every(({ name }) => name.startsWith("etcd")) && random.chance(0.5))
     Object.assign(settings, { maxAnswerBytes: KIB });
   if (random.chance(0.3) && !faults.includes(ambush)) faults.push(ambush);
+  const isAuto = random.chance(AUTO_SHARE);
+  if (isAuto) Object.assign(settings, { auto: true, replaceAfterMs: random.pick([100, 1_000, 3_000]) });
+  if (isAuto && random.chance(0.7)) faults.push(random.pick([wipe, wipe, logDamage]));
   return {
+    isAuto,
     cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
     electionTimeoutMs,
     workloads,

@@ -154,6 +154,9 @@ async function compareReplicas(cluster: SimulatedCluster): Promise<void> {
       ({ members }) => listed(members.map(({ name }) => name)) === listed(cluster.names),
     ),
   );
+  await until("every member votes", async () =>
+    (await cluster.statuses()).every(({ voting }) => voting === true),
+  );
   const statuses = await cluster.converged();
   if (new Set(statuses.map(({ stateHash }) => stateHash)).size === 1) return;
   const hashes = statuses.map(
@@ -162,9 +165,9 @@ async function compareReplicas(cluster: SimulatedCluster): Promise<void> {
   throw new Error(`the replicas differ at one index: ${hashes.join(", ")}`);
 }
 
-function describe({ cluster, faults, workloads }: Plan): string {
+function describe({ cluster, faults, isAuto, workloads }: Plan): string {
   const names = (list: readonly { readonly name: string }[]): string =>
     list.map(({ name }) => name).join(",") || "none";
   const witness = cluster.witnesses > 0 ? " with a witness" : "";
-  return `${cluster.nodes} nodes${witness}; workloads ${names(workloads)}; faults ${names(faults)}`;
+  return `${cluster.nodes} nodes${witness}${isAuto ? ", --auto" : ""}; workloads ${names(workloads)}; faults ${names(faults)}`;
 }

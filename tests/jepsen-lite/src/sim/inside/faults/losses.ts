@@ -1,7 +1,9 @@
-// Faults that cost a member its log. The member must never take part again, and the operator replaces it (W3, R25).
+// Faults that cost a member its log. Its server must never take part again (W3, R25). With --auto, the node is only
+// restarted, and the leader replaces the server (R30, R32). Otherwise the operator replaces it.
 import { until } from "@raftkv/kit";
 import { File } from "@raftkv/kit/sim";
 import type { Machine } from "@raftkv/kit/sim";
+import { CHANGE } from "../operator.js";
 import { last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 
@@ -14,27 +16,64 @@ function losing(name: string, lose: (scene: Scene, machine: Machine) => string |
   return {
     name,
     strike(scene) {
-      const { cluster, operator } = scene;
+      const { cluster, operator, plan, random } = scene;
       return operator.change(async () => {
-        // Only one member in a run loses data, so that the others always have all of it.
+        // Only one member at a time loses data, so that the others always have all of it.
         const member = (operator.damaged ??= victim(scene));
         if (!cluster.machines.has(member)) return;
         cluster.kill(member);
+        const before = serverIdOf(scene, member);
+        // Without a member that has data, half of the voters would be witnesses.
+        const isSpared =
+          cluster.settings.get(member)?.witness === true ||
+          cluster.names.length - 1 > 2 * plan.cluster.witnesses;
+        const returns = plan.isAuto && isSpared;
         const loss = lose(scene, cluster.machine(member));
-        if (loss !== null) operator.lost = member;
+        if (loss !== null && returns) operator.returning = member;
+        else if (loss !== null) operator.lost = member;
         tell(scene, `${member} is killed, and ${loss ?? "nothing else happens"}`);
         operator.revive(member);
         if (loss === null) return;
+        if (returns) return harassReturn(scene, member, before);
         const { process } = cluster.machine(member);
         await until(
           `${member} starts or refuses to`,
           () => process?.isAlive !== true || cluster.running.includes(member),
         );
         await last(scene);
-        await operator.replace(member, false);
+        await (isSpared && random.chance(0.5)
+          ? operator.replaceInPlace(member)
+          : operator.replace(member, false));
       });
     },
   };
+}
+
+function serverIdOf({ cluster }: Scene, name: string): string | null {
+  return /"serverId": ?"(\w+)"/.exec(cluster.read(name, "node.json") ?? "")?.[1] ?? null;
+}
+
+/** Kills leaders and wipes the node again while it is being replaced, and resolves once a new server votes. */
+async function harassReturn(scene: Scene, name: string, before: string | null): Promise<void> {
+  const { cluster, operator, over, random } = scene;
+  const isListed = async (): Promise<boolean> => (await cluster.status(name)).clusterId !== null;
+  for (let left = random.pick([0, 1, 3]); left > 0 && !over.aborted; left -= 1) {
+    if (random.chance(0.5))
+      await until(`${name} has joined`, async () => over.aborted || (await isListed()), CHANGE);
+    await last(scene);
+    const struck = random.chance(0.3) ? name : (operator.leader ?? name);
+    if (over.aborted || !cluster.machines.has(struck)) break;
+    tell(scene, `${struck} is ${struck === name ? "wiped" : "killed"} during the replacement of ${name}`);
+    if (struck === name) cluster.wipe(name);
+    else cluster.kill(struck);
+    await last(scene);
+    operator.revive(struck);
+  }
+  const votes = async (): Promise<boolean> => (await cluster.page(name, "/voting")).status === 200;
+  await until(`${name} votes again`, votes, CHANGE);
+  if (serverIdOf(scene, name) === before) throw new Error(`${name} takes part although it has lost its log`);
+  operator.returning = null;
+  if (operator.flipped === null) operator.damaged = null;
 }
 
 export const wipe = losing("wipe", ({ cluster }, { name }) => {

@@ -1,5 +1,6 @@
 // Marks in the product's rare branches. A long run fails if no seed reaches one, because that branch was then not tested.
 import type { Patch } from "@raftkv/kit/sim";
+import { AUTO_MARKS } from "./auto.js";
 import { CLIENT_MARKS } from "./clients.js";
 import { DISK_MARKS } from "./disks.js";
 import { FORWARDING_MARKS } from "./forwarding.js";
@@ -17,6 +18,7 @@ export const MARKS: readonly Mark[] = [
   ...READ_MARKS,
   ...STATE_MARKS,
   ...UPKEEP_MARKS,
+  ...AUTO_MARKS,
   ...SNAPSHOT_MARKS,
   ...DISK_MARKS,
 ];

@@ -1,5 +1,6 @@
 // Deliberate bugs that random seeds must find. `file` is a path below `packages`.
 import type { Mutant } from "@raftkv/kit";
+import { AUTO_MUTANTS } from "./auto.js";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { READ_MUTANTS } from "./reads.js";
@@ -14,4 +15,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...STATE_MUTANTS,
   ...USER_MUTANTS,
   ...UPKEEP_MUTANTS,
+  ...AUTO_MUTANTS,
 ];
