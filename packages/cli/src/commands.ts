@@ -55,7 +55,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     return electCommand;
   }),
   setup: single("setup", "write the settings and certificates of a cluster", async () => {
-    const { setupCommand } = await import("./setup/command.js");
+    const { setupCommand } = await import("./commands/setup.js");
     return setupCommand;
   }),
   member: group("member", "list, add, promote, update and remove members", async () => {

@@ -1,7 +1,7 @@
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import type { Heading } from "../commands.js";
-import { jsonOption, textOption } from "../commands/options.js";
+import { jsonOption, textOption } from "./options.js";
 import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
@@ -10,11 +10,11 @@ import { fileArgument } from "../input/directory-argument.js";
 import { parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { shellWord } from "../output/shell-word.js";
-import { INSTALLER, SETTINGS_FILE } from "./folders.js";
-import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "./machines.js";
-import type { Machine } from "./machines.js";
-import { addClient, addMember, createSetup, readMembers, renew } from "./setup-directory.js";
-import type { Issued, Target } from "./setup-directory.js";
+import { INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
+import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
+import type { Machine } from "../setup/machines.js";
+import { addClient, addMember, createSetup, readMembers, renew } from "../setup/setup-directory.js";
+import type { Issued, Target } from "../setup/setup-directory.js";
 
 interface Arguments {
   readonly _: readonly (string | number)[];
