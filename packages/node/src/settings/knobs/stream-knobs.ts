@@ -1,4 +1,5 @@
-import { DEFAULT_STREAMS_MAX } from "@raftkv/fsm";
+// The entry point of the whole state machine would load LevelDB into every program that only reads settings.
+import { DEFAULT_STREAMS_MAX } from "@raftkv/fsm/settings";
 import { DEFAULT_APPEND_LIMITS } from "@raftkv/protocol";
 import { KIB, MIB } from "./knob.js";
 import type { Knob } from "./knob.js";
