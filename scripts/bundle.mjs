@@ -7,7 +7,9 @@ import { BUNDLE, setupFiles } from "./build.mjs";
 
 const CLI = resolve("packages/cli/dist");
 const MAIN = join(CLI, "main.js");
-const NODE_MODULES = [join(CLI, "server/node.js"), join(CLI, "commands/node.js"), MAIN];
+const NODE_MODULES = ["server/node.js", "embed/child.js", "commands/node.js", "main.js"].map((path) =>
+  join(CLI, path),
+);
 /** These libraries have native code or are optional, so they are loaded from node_modules. */
 const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */

@@ -49,6 +49,7 @@ export const SUITES = {
   node: { first: [], last: [], leftOut: [], histories: null },
   etcd: { first: [], last: [], leftOut: [], histories: null },
   client: { first: [], last: [], leftOut: [], histories: null },
+  cli: { first: [], last: [], leftOut: [], histories: null },
 };
 
 /** Returns a package's mutants. The type is `Mutant` in tests/kit. */
@@ -159,9 +160,9 @@ async function inCopy(name, mutant, use) {
 function copyPackage(name, top) {
   const folder = join(top, "packages", name);
   // The links in node_modules are relative, so the copied kit starts the copied package.
-  const copied = ["src", "dist-test", "package.json", "node_modules"].map((part) =>
-    join("packages", name, part),
-  );
+  const copied = ["src", "bin", "dist-test", "package.json", "node_modules"]
+    .map((part) => join("packages", name, part))
+    .filter((path) => existsSync(join(ROOT, path)));
   for (const path of [...copied, join("tests", "kit")]) {
     cpSync(join(ROOT, path), join(top, path), { recursive: true, verbatimSymlinks: true });
   }
@@ -249,7 +250,9 @@ async function failingTest(folder, tests) {
 }
 
 function run(args, cwd) {
-  const options = { cwd, maxBuffer: 2 ** 28, timeout: MINUTES_MAX * 60_000 };
+  // A copy of the command has no bundle.
+  const env = basename(cwd) === "cli" ? { ...process.env, RAFTKV_TEST_UNBUNDLED: "1" } : process.env;
+  const options = { cwd, env, maxBuffer: 2 ** 28, timeout: MINUTES_MAX * 60_000 };
   return new Promise((resolve) => {
     execFile(process.execPath, args, options, (error, stdout) => {
       resolve({ code: error === null ? 0 : (error.code ?? error.signal ?? "an error"), output: stdout });

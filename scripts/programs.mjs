@@ -27,6 +27,7 @@ export const PROGRAMS = {
     watches: [1, "10,000 watches deliver every change once and in order across failovers", jepsen("watches/main")],
     members: [1, "no request fails while the cluster grows and shrinks", jepsen("members/members-main")],
     rolling: [1, "no request fails during a rolling restart", jepsen("members/rolling-main")],
+    embed: [3, "a service with embedded nodes survives faults, and leaves no process behind", jepsen("embed/main")],
     snapshot: [10, "a follower catches up from a snapshot without slowing the others", jepsen("snapshot/main")],
     memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", jepsen("memory/main")],
     steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", jepsen("memory/steady-main")],
@@ -51,6 +52,7 @@ export const PROGRAMS = {
     node: [2, "the node", mutantsOf("node")],
     etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
     client: [2, "the client library", mutantsOf("client")],
+    cli: [3, "embedNode", mutantsOf("cli")],
     whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", jepsen("sim/mutants-main")],
   },
   bench: {

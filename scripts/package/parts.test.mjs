@@ -104,6 +104,7 @@ describe("the root's package.json", () => {
     });
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
+      "./embed": server("embed"),
       "./node": server("node"),
       "./testing": server("testing"),
       "./package.json": "./package.json",

@@ -12,11 +12,18 @@ import { visibleLines } from "./base/visible-text.js";
 /** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
 const STOP_MS = 20_000;
 
+/** Takes the place of signals in a node that is a service's child process. Only `raftkv/embed` passes one. */
+interface Parent {
+  /** Resolves when the node must stop. */
+  readonly stop: Promise<void>;
+  readonly onListening: () => void;
+}
+
 /**
  * Runs a node until a signal stops it or it fails, and then exits the process. The exit status gives the cause.
  * @throws the errors of `startNode`.
  */
-export async function runNode(options: StartOptions, parts: NodeParts = {}): Promise<never> {
+export async function runNode(options: StartOptions, parts: NodeParts = {}, parent?: Parent): Promise<never> {
   tuneEngine();
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
@@ -24,13 +31,17 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}): Pro
     process.on("uncaughtException", reject);
     process.on("unhandledRejection", reject);
   });
-  const node = await Promise.race([startNode(options, parts), crash]).catch((error: unknown) => {
-    throw withRemedy(error, options);
-  });
+  // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
+  const abandoned = parent === undefined ? [] : [parent.stop];
+  const node = await Promise.race([startNode(options, parts), crash, ...abandoned]).catch(
+    (error: unknown) => {
+      throw withRemedy(error, options);
+    },
+  );
+  if (node === undefined) process.exit(0);
   tuneCompiler(() => node.requestsServed);
-  const stop = new Promise<"signal">((resolve) => {
-    for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => resolve("signal"));
-  });
+  const stop = parent?.stop ?? signalled();
+  parent?.onListening();
   try {
     await Promise.race([stop, node.ended, crash]);
     await Promise.race([stopped(node), crash]);
@@ -39,6 +50,12 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}): Pro
     process.exit(exitCodeOf(error));
   }
   process.exit(0);
+}
+
+function signalled(): Promise<void> {
+  return new Promise((resolve) => {
+    for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => resolve());
+  });
 }
 
 /** Appends recovery instructions to an error about damaged data, because a restart will not fix it. */

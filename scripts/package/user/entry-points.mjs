@@ -1,12 +1,15 @@
 // A user's program that needs every entry point of `raftkv`, by `import` and by `require`.
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "raftkv";
+import { embedNode } from "raftkv/embed";
 import { parseNodeOptions } from "raftkv/node";
-import { startTestCluster } from "raftkv/testing";
+import { freePorts, startTestCluster } from "raftkv/testing";
 
 const require = createRequire(import.meta.url);
 assert.equal(require("raftkv").connect, connect);
+assert.equal(require("raftkv/embed").embedNode, embedNode);
 assert.equal(require("raftkv/node").parseNodeOptions, parseNodeOptions);
 assert.equal(require("raftkv/testing").startTestCluster, startTestCluster);
 
@@ -18,4 +21,12 @@ const { version } = await cluster.node(await cluster.leader()).status();
 assert.equal(version, require("raftkv/package.json").version);
 await client.close();
 await cluster.close();
+
+const [peer, address] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+const dataDir = mkdtempSync("embedded-");
+const node = await embedNode({ name: "a", dataDir, members: { a: { peer, client: address } } });
+await node.ready({ timeoutMs: 45_000 });
+await (await node.client()).put("key", "value");
+await node.close();
+rmSync(dataDir, { recursive: true });
 console.log("ok");

@@ -25,7 +25,7 @@ function isStillThere(path: string, fd: number): boolean {
 }
 
 /** Returns the locked file, or null if another process holds it. The kernel releases the locks of dead processes. */
-function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number | null {
+export function tryOpenLocked(path: string, tryLock: (fd: number) => boolean): number | null {
   const fd = openSync(path, "a+");
   try {
     // A holder deletes the file before unlocking it. If we opened the file just before that, we have locked a deleted

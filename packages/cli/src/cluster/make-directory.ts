@@ -20,7 +20,7 @@ function isDirectory(path: string): boolean {
  * Creates a directory and its missing parents, and returns the created paths, outermost first. The `recursive` option
  * of `mkdirSync` is avoided because it loops forever on paths such as `/proc/x`.
  */
-export function makeDirectory(path: string): readonly string[] {
+export function makeDirectory(path: string, mode = 0o777): readonly string[] {
   const missing: string[] = [];
   for (let at = path; !isThere(at) && dirname(at) !== at; at = dirname(at)) missing.unshift(at);
   if (missing.length === 0 && !isDirectory(path)) {
@@ -29,7 +29,7 @@ export function makeDirectory(path: string): readonly string[] {
   const made: string[] = [];
   for (const directory of missing) {
     try {
-      mkdirSync(directory);
+      mkdirSync(directory, mode);
       made.push(directory);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;

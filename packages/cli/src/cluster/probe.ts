@@ -169,6 +169,11 @@ export function probeReady(address: string, timeoutMs: number, tls: Tls | null =
   return probeOk(address, "/ready", { timeoutMs, tls });
 }
 
+/** Checks whether the node is ready and is a voter. */
+export function probeVoting(address: string, timeoutMs: number, tls: Tls | null): Promise<Probe<true>> {
+  return probeOk(address, "/voting", { timeoutMs, tls });
+}
+
 /** Checks that the node has not detected a failure in itself. */
 export function probeHealth(
   address: string,

@@ -13,6 +13,7 @@ import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../input/arguments.js";
 import type { Action, Chosen, Context } from "../context.js";
+import { EMBEDDED_VARIABLE } from "../embed/channel.js";
 import { CliError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
@@ -124,6 +125,8 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
 function run(context: Context, raw: RawNodeOptions): Promise<never> {
   return withNodeErrors(async () => {
     const options = parseNodeOptions(raw, context.env);
+    if (context.env[EMBEDDED_VARIABLE] === "1")
+      return (await import("../embed/child.js")).runEmbedded(options);
     const { runNode } = await import("../server/node.js");
     return runNode(options);
   });

@@ -1,0 +1,128 @@
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { RaftKvError, connect } from "@raftkv/client";
+import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
+import { probeVoting } from "../cluster/probe.js";
+import type { Tls } from "../connect/tls.js";
+import type { Log } from "./node-process.js";
+import { readOptions } from "./options.js";
+import type { Plan } from "./options.js";
+import { Supervisor } from "./supervisor.js";
+import type { EmbedLogger, EmbedOptions, EmbedState, EmbeddedNode } from "./types.js";
+
+const PROBE_EVERY_MS = 100;
+/** A node takes up to a second to find that no leader confirms a read. */
+const PROBE_TIMEOUT_MS = 2_000;
+
+/** Implements `embedNode`. `program` is the path of the `raftkv` command. */
+export async function start(program: string, options: EmbedOptions): Promise<EmbeddedNode> {
+  const env = { ...process.env };
+  const plan = readOptions(options, env);
+  const { logger = standardError(plan.name), onState } = options;
+  // The service's callbacks run in microtasks, so that an exception of theirs is uncaught and breaks nothing here (J).
+  const log: Log = (level, fields, message) => queueMicrotask(() => logger[level](fields, message));
+  const supervisor = await new Promise<Supervisor>((resolve, reject) => {
+    const tell = (state: EmbedState): void => {
+      const error = state === "failed" ? started.failure : null;
+      queueMicrotask(() => onState?.(state, error));
+      if (error === null) resolve(started);
+      else reject(error);
+    };
+    const started = new Supervisor({ program, plan, env, log, onState: tell });
+    started.start();
+  });
+  return new Embedded(plan, supervisor);
+}
+
+function standardError(name: string): EmbedLogger {
+  const write = (_fields: object, message: string): void => console.error(`raftkv ${name}: ${message}`);
+  return { debug: () => undefined, info: () => undefined, warn: write, error: write };
+}
+
+class Embedded implements EmbeddedNode {
+  readonly #plan: Plan;
+  readonly #supervisor: Supervisor;
+  readonly #clients = new Set<Client>();
+  #closing: Promise<void> | null = null;
+
+  constructor(plan: Plan, supervisor: Supervisor) {
+    this.#plan = plan;
+    this.#supervisor = supervisor;
+  }
+
+  get state(): EmbedState {
+    return this.#supervisor.state;
+  }
+
+  async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
+    this.#demandOpen();
+    const { endpoints, tls } = this.#plan;
+    const client = await connect({
+      ...(tls === null ? {} : { tls: () => readTls(tls) }),
+      ...options,
+      endpoints,
+    });
+    const close = client.close.bind(client);
+    // A service that opens and closes many clients must not accumulate them here.
+    client.close = () => close().finally(() => this.#clients.delete(client));
+    this.#clients.add(client);
+    if (this.#closing !== null) await client.close();
+    this.#demandOpen();
+    return client;
+  }
+
+  async ready({ signal, timeoutMs = Infinity }: RequestOptions = {}): Promise<void> {
+    if (!(timeoutMs > 0))
+      throw new RaftKvError("INVALID_ARGUMENT", `timeoutMs is ${timeoutMs}, but must be above 0`);
+    const deadlineMs = performance.now() + timeoutMs;
+    const limited = (ms: number): number =>
+      Math.max(1, Math.ceil(Math.min(ms, deadlineMs - performance.now())));
+    let reason: string | null = null;
+    for (;;) {
+      signal?.throwIfAborted();
+      this.#demandOpen();
+      if (this.#supervisor.failure !== null) throw this.#supervisor.failure;
+      if (reason !== null && performance.now() >= deadlineMs)
+        throw new RaftKvError("TIMEOUT", `${this.#plan.name} is not ready after ${timeoutMs} ms: ${reason}`);
+      const answer = await this.#whyNotReady(limited(PROBE_TIMEOUT_MS));
+      if (answer === null) return;
+      // A probe that the deadline has cut short says less than the one before it.
+      if (reason === null || performance.now() < deadlineMs - 1) reason = answer;
+      await sleep(limited(PROBE_EVERY_MS));
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** Asks over HTTP, because the node may be the child of another process. */
+  async #whyNotReady(timeoutMs: number): Promise<string | null> {
+    const { endpoints, tls } = this.#plan;
+    // In any other state, a server that answers at the address is not this node.
+    if (this.state !== "running" && this.state !== "standby") return `it is ${this.state}`;
+    try {
+      const answer = await probeVoting(endpoints[0], timeoutMs, tls === null ? null : readTls(tls));
+      return answer.ok ? null : answer.reason;
+    } catch (error) {
+      // The certificate and its key do not match for a moment while they are renewed.
+      return (error as Error).message;
+    }
+  }
+
+  #demandOpen(): void {
+    if (this.#closing !== null) throw new RaftKvError("CLOSED", "the embedded node is closed");
+  }
+
+  async #close(): Promise<void> {
+    this.#supervisor.retire();
+    await Promise.allSettled([...this.#clients].map((client) => client.close()));
+    await this.#supervisor.close();
+  }
+}
+
+/** The files are read for each connection, so that renewed certificates take effect. */
+function readTls({ caFile, certFile, keyFile }: NonNullable<Plan["tls"]>): Tls {
+  return { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
+}

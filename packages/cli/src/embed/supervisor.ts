@@ -1,0 +1,118 @@
+import { closeSync } from "node:fs";
+import { join } from "node:path";
+import { tryLock } from "fs-native-extensions";
+import { tryOpenLocked } from "../cluster/lock.js";
+import { makeDirectory } from "../cluster/make-directory.js";
+import { describeEnding } from "../cluster/spawn.js";
+import { EXIT } from "../exit-codes.js";
+import { EmbedError } from "./errors.js";
+import { startProcess } from "./node-process.js";
+import type { Launch, NodeProcess } from "./node-process.js";
+import type { EmbedState } from "./types.js";
+
+const LOCK_FILE = "embed.lock";
+const LOCK_EVERY_MS = 250;
+/** The pause before a restart doubles between these limits, and starts over after a run of `STEADY_MS`. */
+const PAUSE_MS_MIN = 250;
+const PAUSE_MS_MAX = 30_000;
+const STEADY_MS = 60_000;
+/** After these exit codes, every restart would end in the same way. */
+const FINAL_CODES: ReadonlySet<number | null> = new Set([EXIT.usage, EXIT.dataDamaged, EXIT.removed]);
+
+export interface SupervisorOptions extends Omit<Launch, "lock" | "onListening"> {
+  /** Called at each change of the state. It must not throw. */
+  readonly onState: (state: EmbedState) => void;
+}
+
+/** Runs the node whenever no other process of the service does, and restarts it when it ends (C14). */
+export class Supervisor {
+  state: EmbedState = "starting";
+  /** The reason for the state "failed". */
+  failure: EmbedError | null = null;
+  readonly #options: SupervisorOptions;
+  #process: NodeProcess | null = null;
+  #timer: NodeJS.Timeout | undefined;
+  #pauseMs = PAUSE_MS_MIN;
+  #isClosing = false;
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    const lock = takeLock(this.#options.plan.dataDir);
+    if (lock === "taken") return this.#startAfter(LOCK_EVERY_MS, "standby");
+    this.#enter("starting");
+    const startMs = performance.now();
+    try {
+      this.#process = startProcess({ ...this.#options, lock, onListening: () => this.#enter("running") });
+      void this.#process.ended.then((end) => this.#ended(end, performance.now() - startMs));
+    } catch (error) {
+      // `spawn` throws some errors, such as ENOMEM, instead of emitting them.
+      this.#ended({ code: null, signal: null, reason: (error as Error).message }, 0);
+    } finally {
+      if (lock !== null) closeSync(lock);
+    }
+  }
+
+  /** Ends the restarts and takeovers. A running node keeps running until `close`. */
+  retire(): void {
+    this.#isClosing = true;
+    clearTimeout(this.#timer);
+  }
+
+  async close(): Promise<void> {
+    this.retire();
+    this.#process?.stop();
+    await this.#process?.ended;
+    this.#enter("closed");
+  }
+
+  #ended(end: Awaited<NodeProcess["ended"]>, ranMs: number): void {
+    const { log, plan } = this.#options;
+    this.#process = null;
+    const fields = { node: plan.name, exitCode: end.code, signal: end.signal };
+    const how = `the node has ended (${describeEnding(end)})${end.reason === null ? "" : `: ${end.reason}`}`;
+    if (this.#isClosing) {
+      if (end.code !== EXIT.done) log("error", fields, how);
+    } else if (FINAL_CODES.has(end.code)) {
+      this.failure = new EmbedError("NODE_FAILED", how, end.code);
+      log("error", fields, `${how}; it is not started again`);
+      this.#enter("failed");
+    } else {
+      if (ranMs >= STEADY_MS) this.#pauseMs = PAUSE_MS_MIN;
+      log(
+        "warn",
+        { ...fields, pauseMs: this.#pauseMs },
+        `${how}; it is started again in ${this.#pauseMs} ms`,
+      );
+      this.#startAfter(this.#pauseMs, "restarting");
+      this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    }
+  }
+
+  #startAfter(delayMs: number, state: EmbedState): void {
+    this.#timer = setTimeout(() => this.start(), delayMs);
+    this.#enter(state);
+  }
+
+  #enter(state: EmbedState): void {
+    if (state === this.state) return;
+    this.state = state;
+    this.#options.onState(state);
+  }
+}
+
+/**
+ * Returns the locked file, or "taken" if another process's node holds the lock. The log has its own lock (W6), but
+ * only a running node can try that one, and every waiting worker would have to start a node again and again.
+ */
+function takeLock(dataDir: string): number | "taken" | null {
+  try {
+    makeDirectory(dataDir, 0o700);
+    return tryOpenLocked(join(dataDir, LOCK_FILE), tryLock) ?? "taken";
+  } catch {
+    // The node is started without the lock, and reports the cause exactly: a missing disk, permission or space.
+    return null;
+  }
+}

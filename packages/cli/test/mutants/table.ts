@@ -1,0 +1,40 @@
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const inService = (file: string) => mutantsIn(file, "embed/service");
+const inProcess = (file: string) => mutantsIn(file, "embed/embed");
+
+export const MUTANTS: readonly Mutant[] = [
+  inService("embed/child.ts")("C14", "a node outlives its service", [
+    'channel.once("close", () => resolve())',
+    'channel.once("timeout", () => resolve())',
+  ]),
+  inProcess("embed/supervisor.ts")("C14", "a node that was killed is not started again", [
+    "} else if (FINAL_CODES.has(end.code)) {",
+    "} else if (FINAL_CODES.has(end.code) || end.signal !== null) {",
+  ]),
+  inProcess("embed/supervisor.ts")("C14", "a node with bad settings is started again and again", [
+    "new Set([EXIT.usage, ",
+    "new Set([",
+  ]),
+  inProcess("embed/options.ts")("C14", "an embedded node runs without --auto", [
+    "auto: true,",
+    "auto: false,",
+  ]),
+  inProcess("embed/options.ts")("C14", "a misspelt option is ignored", [
+    'checkFields("the options of embedNode", options, OPTIONS);',
+    "",
+  ]),
+  inService("embed/node-process.ts")("C14", "the node does not hold the lock, so every worker starts one", [
+    'lock ?? "ignore"]',
+    '"ignore"]',
+  ]),
+  inService("embed/node-process.ts")("C14", "the node inherits NODE_OPTIONS", [
+    'new Set(["NODE_OPTIONS", ',
+    "new Set([",
+  ]),
+  inService("embed/child.ts")("C14", "a signal stops the node before close()", [
+    "process.on(signal, () => undefined);",
+    "process.on(signal, () => process.exit(0));",
+  ]),
+];
