@@ -104,13 +104,18 @@ export class Frontend {
       onFailed,
     });
     const service = { ...frontend, admission, limits, readPath, requestTimeoutMs, watches };
+    const leader = (): LeaderHint | null => {
+      const hint = group()?.leader ?? null;
+      // A halted group remembers that it led. A client behind a load balancer would believe that, and never move on.
+      return hint?.name === options.name && serving() === null ? null : hint;
+    };
     const dispatcher = new NativeDispatcher({
       ...service,
       commandLimits: commandLimits(options),
       identity: () => ({
         clusterId: formation.record.clusterId ?? "",
         nodeName: options.name,
-        leader: group()?.leader ?? null,
+        leader: leader(),
         members: memberAddresses(formation),
       }),
       replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
@@ -131,7 +136,6 @@ export class Frontend {
     this.watches = watches;
     this.#frontend = frontend;
     this.#dispatcher = dispatcher;
-    const leader = (): LeaderHint | null => group()?.leader ?? null;
     const relays = new Relays({ address, name: options.name, leader, laneTo: frontend.forwardLane });
     this.native = new NativeListener({ address, dispatcher, relays, scheduler, traffic: frontend.traffic });
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);

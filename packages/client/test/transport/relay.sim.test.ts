@@ -31,12 +31,12 @@ async function textOf(client: Client, key: string): Promise<string | undefined> 
 describe("a client that cannot reach the leader (C13)", () => {
   for (const isSilent of [false, true])
     it(`writes through a follower within a second if the advertised address ${isSilent ? "is silent" : "refuses"}`, () =>
-      simulate({}, async (cluster) => {
+      simulate({ settings: { clientSilenceMs: 2_000 } }, async (cluster) => {
         const [follower] = cluster.others(await advertise(cluster, deadAddress(cluster, isSilent)));
         const client = await cluster.connect({ endpoints: [cluster.endpoint(follower!)] });
         await client.put("k", "v", { timeoutMs: isSilent ? 1_000 : 300 });
         const sockets = relays(cluster);
-        await pause(60_000);
+        await pause(5_000);
         expect(await textOf(client, "k")).to.equal("v");
         expect(relays(cluster), "an idle relay stays").to.have.members(sockets).and.have.length(2);
         await client.close();
@@ -122,9 +122,9 @@ describe("a client that cannot reach the leader (C13)", () => {
       const leader = await advertise(cluster, deadAddress(cluster, false));
       const [follower] = cluster.others(leader);
       cluster.cut(follower!, leader, "control");
-      await pause(10_000);
+      await until("it knows of no leader", async () => (await cluster.status(follower!)).leader === null);
       const client = await cluster.connect({ endpoints: [cluster.endpoint(follower!)] });
-      const error = await client.put("k", "v").catch((failure) => failure);
+      const error = await client.put("k", "v", { timeoutMs: 1_000 }).catch((failure) => failure);
       expect(error.code).to.equal("UNAVAILABLE");
       expect(error.message).to.contain(`as a relay: node ${follower} knows of no leader`);
     }));

@@ -48,14 +48,13 @@ export class OwnLogin extends Login {
 }
 
 export function originOfSocket(socket: Socket): ClientOrigin {
-  const subject =
-    socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate().subject : undefined;
+  const certificate = socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate() : null;
   // A certificate with several common names yields an array, and identifies no user.
-  const name: unknown = subject?.CN;
+  const name: unknown = certificate?.subject?.CN;
   return {
     address: socket.remoteAddress ?? "",
     port: socket.remotePort ?? 0,
-    isCertified: subject !== undefined,
+    isCertified: certificate?.raw !== undefined,
     commonName: typeof name === "string" ? name : null,
   };
 }
