@@ -38,6 +38,8 @@ import {
 } from "./options/options.js";
 import type { RequestOptions, Settings } from "./options/options.js";
 import { Members } from "./members.js";
+import { Mirror } from "./mirror/mirror.js";
+import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
 import type { Requests } from "./requests/requests.js";
 import type { Catalog, DeleteResult, LeaseStatus } from "./results.js";
@@ -157,6 +159,15 @@ export class Client extends KeyValueClient {
   /** Watches a key or range. Throws INVALID_ARGUMENT at once; the iterator throws all other errors. */
   watch<K extends Bytes>(keys: K | Range<K>, options: WatchOptions = NO_OPTIONS): Watch<KindOf<K>> {
     return openWatch(this.#channel.watches, this.#namespace, keys, options);
+  }
+
+  /** Reads a range into memory and keeps that copy up to date. Fails like `get`, or with TOO_LARGE. */
+  mirror<Value = string>(
+    keys: Range<string>,
+    options: MirrorOptions<Value> = NO_OPTIONS,
+  ): Promise<Mirror<Value>> {
+    const around = { client: this, closed: this.#shared.closing.signal, timeoutMs: this.#settings.timeoutMs };
+    return Mirror.open(around, keys, options);
   }
 
   /** Grants a lease and keeps it alive in the background. Fails like `put`. */

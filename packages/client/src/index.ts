@@ -20,6 +20,8 @@ export {
   type LeaderLeasesStatus,
 } from "./leader-leases.js";
 export { Members, type AddMemberOptions, type ForcibleOptions, type MemberListOptions } from "./members.js";
+export type { Mirror, MirrorOptions } from "./mirror/mirror.js";
+export type { MirrorChange } from "./mirror/contents.js";
 export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
 export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
 export { append, compare, del, get, increment, put, touch } from "./operations.js";

@@ -6,6 +6,7 @@ import { keeper } from "./keeper.js";
 import { users } from "./users/users.js";
 import { consumer } from "./state/consumer.js";
 import { history } from "./state/history.js";
+import { mirror } from "./state/mirror.js";
 import { retention } from "./state/retention.js";
 import type { Workload } from "./workload.js";
 
@@ -29,6 +30,7 @@ export const WORKLOADS: readonly Workload[] = [
   consumer,
   history,
   retention,
+  mirror,
 ];
 
 /** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */

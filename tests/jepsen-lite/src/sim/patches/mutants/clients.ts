@@ -3,9 +3,26 @@ import type { Mutant } from "@raftkv/kit";
 
 const DISPATCHER = "client/src/requests/dispatcher.ts";
 const FINDER = "client/src/transport/leader-finder.ts";
+const MIRROR = "client/src/mirror/mirror.ts";
 const PLANNER = "client/src/transport/relay-planner.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
+  mutant("F6", "a mirror keeps the keys that were deleted during a compaction", MIRROR, [
+    "this.#contents.replace(writes)",
+    "this.#contents.apply(writes)",
+  ]),
+  mutant("F6", "a mirror skips a deletion to reach a revision", MIRROR, [
+    "count === keyCount ? revision : null",
+    "revision",
+  ]),
+  mutant("F6", "a mirror skips a put to reach a revision", MIRROR, [
+    "if (entries.length > 0) return null;",
+    "",
+  ]),
+  mutant("F6", "a mirror's watch starts at the current revision", MIRROR, [
+    "fromRevision: this.#revision + 1,",
+    "",
+  ]),
   mutant("C1", "a write without a session is resent after its connection broke", DISPATCHER, [
     "if (request.isRepeatable) this.#resend(request);",
     "if (!request.ended) this.#resend(request);",

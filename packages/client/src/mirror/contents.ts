@@ -1,0 +1,122 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { isChunkKey } from "../stream/records.js";
+import { decodeJson } from "../values/schema.js";
+import type { Schema } from "../values/schema.js";
+
+/** A change to one key of a mirror. A value is undefined while the key is missing or invalid. */
+export interface MirrorChange<Value> {
+  readonly key: string;
+  readonly value: Value | undefined;
+  readonly previous: Value | undefined;
+}
+
+/** A key's new value, or null if the key was deleted. */
+export interface Write {
+  readonly key: Uint8Array;
+  readonly bytes: Uint8Array | null;
+}
+
+export interface Applied<Value> {
+  readonly changes: MirrorChange<Value>[];
+  readonly invalid: { readonly key: string; readonly error: RaftKvError }[];
+}
+
+const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+/** The keys and decoded values that a mirror holds. */
+export class Contents<Value> {
+  readonly values = new Map<string, Value>();
+  /** The stored form of every key, including the invalid ones. Both strings are Latin-1, which can hold any bytes. */
+  readonly #stored = new Map<string, string>();
+  readonly #schema: Schema<unknown, Value> | null;
+  readonly #maxBytes: number;
+  #bytes = 0;
+
+  constructor(schema: Schema<unknown, Value> | null, maxBytes: number) {
+    this.#schema = schema;
+    this.#maxBytes = maxBytes;
+  }
+
+  /** @throws {RaftKvError} TOO_LARGE. */
+  checkSize(bytes: number): void {
+    if (bytes <= this.#maxBytes) return;
+    const message = `the mirrored keys and values exceed maxBytes, which is ${this.#maxBytes}`;
+    throw new RaftKvError("TOO_LARGE", message, { limit: this.#maxBytes });
+  }
+
+  /** Deletes every key that `writes` does not have, and applies `writes`. */
+  replace(writes: readonly Write[]): Applied<Value> {
+    const kept = new Set(writes.map(({ key }) => latin1(key)));
+    const gone = [...this.#stored.keys()].filter((name) => !kept.has(name));
+    return this.apply([
+      ...gone.map((name) => ({ key: Buffer.from(name, "latin1"), bytes: null })),
+      ...writes,
+    ]);
+  }
+
+  /** Applies all writes, which have distinct keys, or none of them. @throws {RaftKvError} TOO_LARGE. */
+  apply(writes: readonly Write[]): Applied<Value> {
+    const real = writes
+      .filter(({ key }) => !isChunkKey(key))
+      .map(({ key, bytes }) => ({
+        key,
+        bytes,
+        name: latin1(key),
+        stored: bytes === null ? undefined : latin1(bytes),
+      }))
+      .filter(({ name, stored }) => stored !== this.#stored.get(name));
+    let total = this.#bytes;
+    for (const { name, stored } of real) total += sizeOf(name, stored) - sizeOf(name, this.#stored.get(name));
+    this.checkSize(total);
+    this.#bytes = total;
+    const applied: Applied<Value> = { changes: [], invalid: [] };
+    for (const write of real) {
+      if (write.stored === undefined) this.#stored.delete(write.name);
+      else this.#stored.set(write.name, write.stored);
+      this.#decode(write, applied);
+    }
+    return applied;
+  }
+
+  #decode(write: Write, { changes, invalid }: Applied<Value>): void {
+    let key: string | undefined;
+    let value: Value | undefined;
+    try {
+      key = textOf(write.key, "a key");
+      const subject = `the value of ${JSON.stringify(key)}`;
+      if (write.bytes !== null)
+        value =
+          this.#schema === null
+            ? (textOf(write.bytes, subject) as Value)
+            : decodeJson(write.bytes, this.#schema, subject);
+    } catch (cause) {
+      // A schema's own code may throw any error, which concerns only this key.
+      const error =
+        cause instanceof RaftKvError
+          ? cause
+          : new RaftKvError("INVALID_VALUE", `the schema threw ${String(cause)}`, { cause });
+      if (write.bytes !== null) invalid.push({ key: key ?? Buffer.from(write.key).toString(), error });
+    }
+    if (key === undefined) return;
+    const previous = this.values.get(key);
+    if (value === undefined) this.values.delete(key);
+    else this.values.set(key, value);
+    if (value !== undefined || previous !== undefined) changes.push({ key, value, previous });
+  }
+}
+
+function sizeOf(name: string, stored: string | undefined): number {
+  return stored === undefined ? 0 : name.length + stored.length;
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+}
+
+function textOf(bytes: Uint8Array, subject: string): string {
+  try {
+    return UTF8.decode(bytes);
+  } catch {
+    throw new RaftKvError("INVALID_VALUE", `${subject} is not UTF-8`);
+  }
+}

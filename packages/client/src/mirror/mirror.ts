@@ -1,0 +1,316 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { delay } from "@raftkv/protocol/timers";
+import type { Client } from "../client.js";
+import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "../key-range.js";
+import type { Range } from "../key-range.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import {
+  REQUEST_NAMES,
+  REQUEST_OPTIONS,
+  toCallback,
+  toCount,
+  toMilliseconds,
+  toSize,
+} from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+import { backoffMs } from "../requests/backoff.js";
+import { closedError } from "../requests/outcome.js";
+import { waitWithin } from "../requests/wait-within.js";
+import { whenAborted } from "../requests/when-aborted.js";
+import { toSchema } from "../values/schema.js";
+import type { Schema } from "../values/schema.js";
+import type { WatchEvent } from "../watch/event-batch.js";
+import { callListener } from "../watch/listener.js";
+import { Contents } from "./contents.js";
+import type { Applied, MirrorChange, Write } from "./contents.js";
+
+/** `timeoutMs` and `signal` apply to the first read. */
+export interface MirrorOptions<Value = string> extends RequestOptions {
+  /** Parses the values as JSON and checks them. Without a schema, the values are strings. */
+  readonly schema?: Schema<unknown, Value>;
+  /** Called after the mirror has applied a transaction, but not for the keys of the first read. */
+  readonly onChange?: (changes: readonly MirrorChange<Value>[], revision: number) => void;
+  /** Called for a value that counts as missing because it is invalid. The default emits a process warning. */
+  readonly onInvalid?: (key: string, error: RaftKvError) => void;
+  /** The limit on the total size of the keys and values. Defaults to 64 MiB. */
+  readonly maxBytes?: number;
+}
+
+interface Surroundings {
+  readonly client: Client;
+  /** Aborted when the client closes. */
+  readonly closed: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>({
+  ...REQUEST_NAMES,
+  schema: true,
+  onChange: true,
+  onInvalid: true,
+  maxBytes: true,
+});
+const MAX_BYTES = 64 * 1024 * 1024;
+const BACKOFF_MS = { first: 10, last: 1_000 };
+
+/** A copy of a range in memory, which always equals that range at `revision`. */
+export class Mirror<Value = string> implements Iterable<[key: string, value: Value]> {
+  readonly #client: Client;
+  readonly #timeoutMs: number;
+  readonly #range: Range<Uint8Array>;
+  readonly #contents: Contents<Value>;
+  readonly #onChange: MirrorOptions<Value>["onChange"] | null;
+  readonly #onInvalid: NonNullable<MirrorOptions<Value>["onInvalid"]>;
+  readonly #end = new AbortController();
+  readonly #forgetClient: () => void;
+  /** The callbacks of `reach` that wait for the next revision or for the end. */
+  readonly #waiting = new Set<() => void>();
+  #revision = 0;
+  /** The number of keys in the range at `#revision`, including invalid keys and the chunks of streams. */
+  #keyCount = 0;
+  #isConnected = true;
+  #hasFailed = false;
+
+  private constructor(
+    { client, closed, timeoutMs }: Surroundings,
+    keys: Range<string>,
+    options: MirrorOptions<Value>,
+  ) {
+    refuseSingleKey("mirror", keys);
+    checkKeysAndOptions("mirror", keys, MIRROR_OPTIONS, options as MirrorOptions<unknown>);
+    this.#client = client;
+    this.#timeoutMs = timeoutMs;
+    this.#range = ownRange(toKeyRange(keys).range);
+    this.#contents = new Contents(toSchema(options.schema), toSize("maxBytes", options.maxBytes, MAX_BYTES));
+    this.#onChange = toCallback("onChange", options.onChange);
+    this.#onInvalid = toCallback("onInvalid", options.onInvalid) ?? ((_key, error) => warn(error));
+    this.#forgetClient = whenAborted(closed, () => this.close());
+  }
+
+  /** @internal Use `client.mirror`. */
+  static async open<Value>(
+    around: Surroundings,
+    keys: Range<string>,
+    options: MirrorOptions<Value>,
+  ): Promise<Mirror<Value>> {
+    const mirror = new Mirror(around, keys, options);
+    const { signal, timeoutMs = around.timeoutMs } = options;
+    try {
+      await mirror.#load(signal === undefined ? { timeoutMs } : { timeoutMs, signal });
+    } catch (error) {
+      mirror.close();
+      throw error;
+    }
+    mirror.#follow().catch((error: unknown) => mirror.#fail(error as RaftKvError));
+    return mirror;
+  }
+
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** False once the mirror has ended, and after an outage has lasted for the client's `timeoutMs`. */
+  get connected(): boolean {
+    return this.#isConnected && !this.signal.aborted;
+  }
+
+  /** Aborted when the mirror ends. The reason is CLOSED, or the error that ended it. */
+  get signal(): AbortSignal {
+    return this.#end.signal;
+  }
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  /** @throws {RaftKvError} the error that ended the mirror, because its contents would stay stale for ever. */
+  get(key: string): Value | undefined {
+    return this.#values.get(key);
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(key);
+  }
+
+  /** Iterates over a copy, so that a loop sees a single revision even if it awaits. The order is unspecified. */
+  [Symbol.iterator](): IterableIterator<[key: string, value: Value]> {
+    return [...this.#values].values();
+  }
+
+  /**
+   * Resolves once the mirror shows `revision` or a later one, even if that revision changed no key in the range.
+   * @throws {RaftKvError} TIMEOUT, FUTURE_REVISION, the errors of `get`, and the reason for which the mirror ended.
+   */
+  async reach(revision: number, options: RequestOptions = NO_OPTIONS): Promise<void> {
+    REQUEST_OPTIONS.check("reach", options);
+    const target = toCount("revision", revision ?? Number.NaN, 0);
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
+    const over = new AbortController();
+    const reaching = this.#reach(target, { timeoutMs, signal: over.signal });
+    reaching.catch(() => {});
+    try {
+      const message = (): string => `the mirror has not reached revision ${target} within ${timeoutMs} ms`;
+      await waitWithin(reaching, { ...options, timeoutMs }, message);
+    } finally {
+      over.abort();
+    }
+  }
+
+  /** Stops following the cluster. The contents remain readable. */
+  close(): void {
+    this.#stop(new RaftKvError("CLOSED", "the mirror was closed"));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  get #values(): ReadonlyMap<string, Value> {
+    if (this.#hasFailed) throw this.signal.reason;
+    return this.#contents.values;
+  }
+
+  /** Reads the whole range. A compaction between two of the requests only means that the read starts again. */
+  async #load(options: RequestOptions): Promise<void> {
+    for (;;) {
+      try {
+        return await this.#read(options);
+      } catch (error) {
+        if (!isCompacted(error)) throw error;
+      }
+    }
+  }
+
+  async #read(options: RequestOptions): Promise<void> {
+    const writes: Write[] = [];
+    let [revision, size] = [0, 0];
+    for await (const page of this.#client.rangePages(this.#range, { ...options, skipStreams: true })) {
+      ({ revision } = page);
+      for (const { key, value } of page.entries) {
+        this.#contents.checkSize((size += key.length + value.length));
+        writes.push({ key, bytes: value });
+      }
+    }
+    const keyCount = await this.#client.count(this.#range, { ...options, revision });
+    this.signal.throwIfAborted();
+    if (revision > this.#revision) this.#advance(revision, keyCount, this.#contents.replace(writes));
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this;
+    while (!signal.aborted) {
+      const watch = this.#client.watch(this.#range, {
+        fromRevision: this.#revision + 1,
+        signal,
+        onDisconnected: () => (this.#isConnected = false),
+        onConnected: () => (this.#isConnected = true),
+      });
+      try {
+        for await (const events of watch.transactions()) this.#apply(events);
+        throw closedError();
+      } catch (error) {
+        if (!isCompacted(error)) throw error;
+      }
+      await this.#reload();
+    }
+  }
+
+  async #reload(): Promise<void> {
+    const { signal } = this;
+    for (let tries = 0; ; tries += 1) {
+      try {
+        await this.#load({ signal });
+        this.#isConnected = true;
+        return;
+      } catch (error) {
+        if (!(error instanceof RaftKvError && error.retryable)) throw error;
+        this.#isConnected = false;
+        await delay(backoffMs(tries, BACKOFF_MS), { signal });
+      }
+    }
+  }
+
+  #apply(events: readonly WatchEvent<Uint8Array>[]): void {
+    const revision = events[0]?.revision ?? 0;
+    // `reach` may have skipped revisions whose changes cancel each other out.
+    if (revision <= this.#revision || this.signal.aborted) return;
+    let keyCount = this.#keyCount;
+    for (const { kv } of events) keyCount += kv === null ? -1 : Number(kv.version === 1);
+    const writes = events.map(({ key, kv }) => ({ key, bytes: kv?.value ?? null }));
+    this.#advance(revision, keyCount, this.#contents.apply(writes));
+  }
+
+  #advance(revision: number, keyCount: number, { changes, invalid }: Applied<Value>): void {
+    const isFirst = this.#revision === 0;
+    this.#revision = revision;
+    this.#keyCount = keyCount;
+    for (const { error, key } of invalid) callListener(() => this.#onInvalid(key, error));
+    if (!isFirst && changes.length > 0) callListener(() => this.#onChange?.(changes, revision));
+    for (const wake of this.#waiting) wake();
+  }
+
+  async #reach(target: number, options: Required<RequestOptions>): Promise<void> {
+    while (this.#revision < target) {
+      this.signal.throwIfAborted();
+      const from = this.#revision;
+      const latest = await this.#unchangedUntil(target, options).catch((error: unknown) => {
+        if (this.#revision < target && !isCompacted(error)) throw error;
+        return from;
+      });
+      if (this.#revision !== from || this.signal.aborted) continue;
+      if (latest === null) await this.#nextRevision(options.signal);
+      else this.#advance(latest, this.#keyCount, { changes: [], invalid: [] });
+    }
+  }
+
+  /**
+   * Returns the cluster's revision if the range is the same there as in the mirror, and null if the watch has yet to
+   * deliver a change. The range is the same if no key has been modified since and the number of keys is equal.
+   */
+  async #unchangedUntil(target: number, options: RequestOptions): Promise<number | null> {
+    const keyCount = this.#keyCount;
+    const modified = { ...options, minModRevision: this.#revision + 1, limit: 1, keysOnly: true };
+    const { entries, revision } = await this.#client.getRange(this.#range, modified);
+    if (revision < target)
+      throw new RaftKvError("FUTURE_REVISION", `the cluster is at revision ${revision}, before ${target}`, {
+        revision,
+      });
+    if (entries.length > 0) return null;
+    const count = await this.#client.count(this.#range, { ...options, revision });
+    return count === keyCount ? revision : null;
+  }
+
+  async #nextRevision(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        this.#waiting.delete(wake);
+        forget();
+        resolve();
+      };
+      const forget = whenAborted(signal, wake);
+      this.#waiting.add(wake);
+    });
+  }
+
+  #fail(error: RaftKvError): void {
+    if (this.signal.aborted) return;
+    this.#hasFailed = true;
+    this.#stop(error);
+    warn(error);
+  }
+
+  #stop(reason: unknown): void {
+    this.#forgetClient();
+    this.#end.abort(reason);
+    for (const wake of this.#waiting) wake();
+  }
+}
+
+function isCompacted(error: unknown): boolean {
+  return error instanceof RaftKvError && error.code === "COMPACTED";
+}
+
+function warn({ code, message }: RaftKvError): void {
+  process.emitWarning(`in a mirror, ${message}`, { code: `RAFTKV_${code}` });
+}
