@@ -24,7 +24,7 @@ import { callListener } from "../watch/listener.js";
 import { Contents } from "./contents.js";
 import type { Applied, MirrorChange, Write } from "./contents.js";
 
-/** `timeoutMs` and `signal` apply to the first read. */
+/** `timeoutMs` and `signal` apply to each request of the first read. */
 export interface MirrorOptions<Value = string> extends RequestOptions {
   /** Parses the values as JSON and checks them. Without a schema, the values are strings. */
   readonly schema?: Schema<unknown, Value>;

@@ -37,7 +37,8 @@ export class Deadlines {
           const result: unknown = Reflect.apply(member, target, given);
           if (result instanceof Txn) return this.watch(result, timeoutMs);
           // `close` has no deadline. A range read has one per page, but the workloads read only one page.
-          if (result instanceof Promise && name !== "close")
+          // A mirror's first read takes several requests, each with its own deadline.
+          if (result instanceof Promise && name !== "close" && name !== "mirror")
             this.#time(String(name), timeoutOf(given) ?? timeoutMs, result);
           return result;
         };
