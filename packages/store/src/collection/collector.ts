@@ -123,6 +123,10 @@ export class Collector {
       while (!this.#stopped) {
         // A call to `wake` after this point causes another iteration.
         this.#isWoken = false;
+        // Only a merge frees disk space. Under steady writes the next run is always due, so the merges must go first.
+        if (this.#collected >= this.#goal && this.#nextMerge() !== null && (await this.#mergeNext()))
+          continue;
+        if (this.#stopped) break;
         const limit = this.#limit();
         if (this.#collected >= this.#goal && limit > this.#collected)
           if (await this.#when.isDue(this.#collected, limit)) {

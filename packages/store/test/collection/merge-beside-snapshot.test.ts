@@ -11,6 +11,7 @@ import { RecordingDisk } from "../support/recording-disk.js";
 class CountingDisk extends RecordingDisk {
   openScans = 0;
   mergesBegun = 0;
+  beforeScanEnds = (): Promise<void> => Promise.resolve();
 
   override readonly openDatabase: RecordingDisk["openDatabase"] = async (location, options) => {
     const database = await this.openRecorded(location, options);
@@ -22,6 +23,7 @@ class CountingDisk extends RecordingDisk {
         return {
           nextv: (count) => scan.nextv(count),
           close: async () => {
+            await this.beforeScanEnds();
             await scan.close();
             this.openScans -= 1;
           },
@@ -47,6 +49,28 @@ const OPERATIONS: readonly Operation[] = [
 
 describe("The merge of what the collection removed (S8)", () => {
   afterEach(removeDirectories);
+
+  it("begins although every run of the collection is followed by another", async () => {
+    const disk = new CountingDisk();
+    const store = await openWithGroup(
+      await makeDirectory(),
+      { tableBytes: 16 * 1024 },
+      { openDatabase: disk.openDatabase, fileSystem: disk.fileSystem },
+    );
+    const roundsMax = 12;
+    const operations = Array.from({ length: roundsMax }, () => OPERATIONS).flat();
+    let rounds = 0;
+    disk.beforeScanEnds = async () => {
+      if (disk.mergesBegun > 0 || rounds === roundsMax) return;
+      rounds += 1;
+      await applyTo(store, operations, rounds * OPERATIONS.length);
+      await store.checkpoint(durableNow);
+    };
+    await disk.beforeScanEnds();
+    await until("a merge begins", () => disk.mergesBegun > 0);
+    await store.close();
+    expect(rounds, "the rounds of writes before the first merge").to.be.below(roundsMax);
+  });
 
   for (const openedAt of [[PUTS], [1], [PUTS / 2, PUTS]]) {
     it(`begins only when the snapshots at ${openedAt.join(" and ")} are closed`, async () => {
