@@ -202,8 +202,7 @@ class Relay implements MonitoredConnection {
 /** Stops reading while the other socket is full, so a relay holds no more than its sockets' buffers (C7). */
 function copy(from: Socket, to: Socket): void {
   from.on("data", (bytes: Buffer) => {
-    if (!to.writable || to.write(bytes)) return;
-    from.pause();
+    if (to.writable && !to.write(bytes)) from.pause();
   });
   to.on("drain", () => from.resume());
 }

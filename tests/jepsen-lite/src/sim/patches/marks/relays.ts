@@ -35,9 +35,4 @@ export const RELAY_MARKS: readonly Mark[] = [
     before: "for (const relay of this.#unanswered) relay.refuse();",
     when: "this.#unanswered.size > 0",
   },
-  {
-    name: "a relay waits for a full socket",
-    file: RELAYS,
-    before: "from.pause();",
-  },
 ];

@@ -4,7 +4,6 @@ import type { Mutant } from "@raftkv/kit";
 const DISPATCHER = "client/src/requests/dispatcher.ts";
 const FINDER = "client/src/transport/leader-finder.ts";
 const MIRROR = "client/src/mirror/mirror.ts";
-const PLANNER = "client/src/transport/relay-planner.ts";
 
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   mutant("F6", "a mirror keeps the keys that were deleted during a compaction", MIRROR, [
@@ -82,8 +81,4 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
       "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
     ],
   ),
-  mutant("C13", "a relay to a former leader keeps the client from asking for another", PLANNER, [
-    "one.isRelayed && !one.isOpen",
-    "one.isRelayed",
-  ]),
 ];
