@@ -42,6 +42,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     const { streamCommands } = await import("./commands/stream.js");
     return streamCommands;
   }),
+  queue: group("queue", "inspect work queues, and add, retry and purge jobs", async () => {
+    const { queueCommands } = await import("./commands/queue.js");
+    return queueCommands;
+  }),
   lease: group("lease", "manage leases, whose keys are deleted when they expire", async () => {
     const { leaseCommands } = await import("./commands/lease.js");
     return leaseCommands;

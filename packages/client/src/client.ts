@@ -41,6 +41,9 @@ import { Members } from "./members.js";
 import { Mirror } from "./mirror/mirror.js";
 import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
+import { listQueues } from "./queue/inspect.js";
+import type { QueueOptions } from "./queue/queue-options.js";
+import { Queue } from "./queue/queue.js";
 import type { Requests } from "./requests/requests.js";
 import type { Catalog, DeleteResult, LeaseStatus } from "./results.js";
 import { KeyTurns } from "./recipes/key-turns.js";
@@ -154,6 +157,19 @@ export class Client extends KeyValueClient {
       void,
       undefined
     >;
+  }
+
+  /** Returns a handle to a work queue. Nothing is sent. @throws {RaftKvError} INVALID_ARGUMENT. */
+  queue<Input = unknown, Output = Input>(
+    name: string,
+    options: QueueOptions<Input, Output> = NO_OPTIONS,
+  ): Queue<Input, Output> {
+    return new Queue(this, this.#streams, name, options);
+  }
+
+  /** Lists the names of the work queues. Fails like `get`. */
+  queues(options: RequestOptions = NO_OPTIONS): AsyncGenerator<string, void, undefined> {
+    return listQueues(this, options);
   }
 
   /** Watches a key or range. Throws INVALID_ARGUMENT at once; the iterator throws all other errors. */

@@ -29,6 +29,7 @@ export type {
   Comparable,
   Comparison,
   IncrementFields,
+  JobOperation,
   Operation,
   OperationResult,
   PutFields,
@@ -37,6 +38,10 @@ export type {
 } from "./operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export type { ExpiringKey } from "./expiring-keys.js";
+export { Queue } from "./queue/queue.js";
+export { Worker } from "./queue/worker.js";
+export type { DeadJob, QueueCounts } from "./queue/inspect.js";
+export type { Job, JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue/queue-options.js";
 export { Stream } from "./stream/stream.js";
 export { StreamReading } from "./stream/reading.js";
 export { StreamWriter, type StreamWriterOptions, type WriterCallback } from "./stream/writer.js";

@@ -36,6 +36,11 @@ export interface Operation<K extends Bytes = Bytes> {
   readonly nested: Transaction | null;
 }
 
+/** Adds a job to a queue. Its result has `succeeded: false` if the queue already had the id. */
+export interface JobOperation extends Operation<never> {
+  readonly id: string;
+}
+
 export interface Transaction {
   readonly txn: Txn;
   readonly then: readonly Operation[];

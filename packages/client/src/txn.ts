@@ -104,7 +104,7 @@ function isTxn(given: Operation | Txn): given is Txn {
   return typeof (given as Partial<Txn> | null | undefined)?.build === "function";
 }
 
-function toOperation(given: Operation | Txn): Operation {
+export function toOperation(given: Operation | Txn): Operation {
   if (!isTxn(given)) return checkOperation(given);
   const nested = given.build();
   const op: NestedTxn = { kind: "txn", ...nested.txn };

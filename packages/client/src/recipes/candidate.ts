@@ -6,8 +6,8 @@ import type { Lease } from "../lease.js";
 import { compare, get, put } from "../operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { leaveQueue, isLeaseGone, isTransient, pause } from "./queue.js";
-import type { QueueEntry, Queue } from "./queue.js";
+import { leaveLine, isLeaseGone, isTransient, pause } from "./waiting-line.js";
+import type { LineEntry, WaitingLine } from "./waiting-line.js";
 import { OutageWarning } from "../requests/outage-warning.js";
 import { whenAborted } from "../requests/when-aborted.js";
 
@@ -17,7 +17,7 @@ const LEAVE_MS = 500;
 
 /** One attempt to acquire a lock or win an election. Contenders wait in a queue, and the one at its head wins. */
 export interface Candidacy {
-  readonly queue: Queue;
+  readonly queue: WaitingLine;
   readonly value: Bytes;
   readonly ttlSeconds: number | undefined;
   readonly marginPercent: number | undefined;
@@ -43,7 +43,7 @@ class Candidate {
   }
 
   /** Joins the queue and waits to reach its head. It retries through outages, and rejoins if it loses its entry. */
-  async wait(): Promise<QueueEntry> {
+  async wait(): Promise<LineEntry> {
     // Until the queue has been read, a TIMEOUT must report an outage rather than claim that the lock is held.
     this.lastFailure = new RaftKvError("UNAVAILABLE", "the queue of waiters could not be read");
     for (let tries = 0; ; tries += 1) {
@@ -62,7 +62,7 @@ class Candidate {
   }
 
   /** Joins the queue only if it is empty, and returns null otherwise. */
-  async tryNow(): Promise<QueueEntry | null> {
+  async tryNow(): Promise<LineEntry | null> {
     // Join the queue only if it is empty. An entry that was added just to test the lock would become the head of the
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
     const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
@@ -103,7 +103,7 @@ class Candidate {
   }
 
   /** Creates the queue entry, or returns the existing one if an earlier attempt created it. */
-  async #enqueue(): Promise<QueueEntry> {
+  async #enqueue(): Promise<LineEntry> {
     const { queue, value } = this.#candidacy;
     const lease = await this.#takeLease();
     const key = queue.keyOf(lease);
@@ -118,7 +118,7 @@ class Candidate {
     return { key, token: found.kv.createRevision, lease };
   }
 
-  async #waitForTurn(entry: QueueEntry): Promise<void> {
+  async #waitForTurn(entry: LineEntry): Promise<void> {
     const signal = AbortSignal.any([this.#cancelled, entry.lease.signal]);
     for (;;) {
       const { before, revision } = await this.#findPredecessor(entry, signal);
@@ -133,7 +133,7 @@ class Candidate {
 
   /** Finds the key of the preceding entry. @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
   async #findPredecessor(
-    { key, token, lease }: QueueEntry,
+    { key, token, lease }: LineEntry,
     signal: AbortSignal,
   ): Promise<{ readonly before: string | null; readonly revision: number }> {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
@@ -152,7 +152,7 @@ class Candidate {
 async function revoke(lease: Lease, outageWarning: OutageWarning): Promise<void> {
   for (let tries = 0; ; tries += 1) {
     try {
-      await leaveQueue(lease, {});
+      await leaveLine(lease, {});
       return;
     } catch (error) {
       if (!isTransient(error)) return;
@@ -170,7 +170,7 @@ export function takeTurn(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
-): Promise<QueueEntry> {
+): Promise<LineEntry> {
   return withCandidate(client, candidacy, options, (candidate) => candidate.wait());
 }
 
@@ -179,7 +179,7 @@ export function tryTurn(
   client: RecipeClient,
   candidacy: Candidacy,
   options: RequestOptions,
-): Promise<QueueEntry | null> {
+): Promise<LineEntry | null> {
   return withCandidate(client, candidacy, options, (candidate) => candidate.tryNow());
 }
 

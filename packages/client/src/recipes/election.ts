@@ -13,8 +13,8 @@ import { warnOfOption } from "../options/refusal.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
 import { OutageWarning } from "../requests/outage-warning.js";
-import { Queue, leaveQueue, isTransient, pause, requestOptionsOf } from "./queue.js";
-import type { QueueEntry } from "./queue.js";
+import { WaitingLine, leaveLine, isTransient, pause, requestOptionsOf } from "./waiting-line.js";
+import type { LineEntry } from "./waiting-line.js";
 
 export interface ElectionOptions extends MarginOption {
   /** How long an unresponsive leader keeps its leadership. Defaults to 10 seconds. */
@@ -50,12 +50,12 @@ export class Election {
   readonly name: string;
   readonly #client: RecipeClient;
   readonly #closed: AbortSignal | null;
-  readonly #queue: Queue;
+  readonly #queue: WaitingLine;
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
   #isWaiting = false;
   /** The queue entry of this candidate's latest leadership. */
-  #entry: QueueEntry | null = null;
+  #entry: LineEntry | null = null;
 
   /** Use `client.election`. @param closed aborts when the client is closed. */
   constructor(
@@ -69,7 +69,7 @@ export class Election {
     this.#closed = closed;
     this.name = name;
     this.#client = client;
-    this.#queue = new Queue(client, "election", name);
+    this.#queue = new WaitingLine(client, "election", name);
     this.#ttlSeconds = options.ttlSeconds;
     this.#marginPercent = options.marginPercent;
   }
@@ -123,7 +123,7 @@ export class Election {
    */
   async resign(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("resign", options);
-    if (this.#entry !== null) await leaveQueue(this.#entry.lease, options);
+    if (this.#entry !== null) await leaveLine(this.#entry.lease, options);
   }
 
   /** Resigns. If that fails, the next candidate takes over when the lease expires. */

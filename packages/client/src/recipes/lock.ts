@@ -7,8 +7,8 @@ import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
-import { Queue, leaveQueue } from "./queue.js";
-import type { QueueEntry } from "./queue.js";
+import { WaitingLine, leaveLine } from "./waiting-line.js";
+import type { LineEntry } from "./waiting-line.js";
 
 export interface LockOptions extends MarginOption {
   /** How long the lock stays held after its holder becomes unresponsive. Defaults to 10 seconds. */
@@ -43,10 +43,10 @@ export class Lock {
   readonly token: number;
   /** The holder's key. To fence a transaction, compare this key's create revision with `token`. */
   readonly key: string;
-  readonly #entry: QueueEntry;
+  readonly #entry: LineEntry;
 
   /** Use `client.lock`. */
-  constructor(name: string, entry: QueueEntry) {
+  constructor(name: string, entry: LineEntry) {
     this.name = name;
     this.token = entry.token;
     this.key = entry.key;
@@ -69,7 +69,7 @@ export class Lock {
    */
   async release(options: RequestOptions = NO_OPTIONS): Promise<void> {
     HOLDER_OPTIONS.check("release", options);
-    await leaveQueue(this.#entry.lease, options);
+    await leaveLine(this.#entry.lease, options);
   }
 
   /** A failed release must not hide the outcome of the work. The lock is released anyway when its lease expires. */
@@ -105,7 +105,7 @@ function candidacyFor(
 ): Omit<Candidacy, "timeoutMessage"> {
   const { marginPercent, ttlSeconds } = options;
   noteLeaseOptions(options);
-  return { queue: new Queue(client, "lock", name), value: "", ttlSeconds, marginPercent };
+  return { queue: new WaitingLine(client, "lock", name), value: "", ttlSeconds, marginPercent };
 }
 
 export async function withLock<T>(

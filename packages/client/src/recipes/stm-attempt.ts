@@ -6,7 +6,7 @@ import type { RecipeClient } from "./recipe-client.js";
 import { KeyValue } from "../key-value.js";
 import type { Lease } from "../lease.js";
 import { append, compare, del, get, increment, put, toLeaseId } from "../operations.js";
-import type { IncrementFields, Operation } from "../operations.js";
+import type { IncrementFields, JobOperation, Operation } from "../operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
 import { warnIfLeaseOptions } from "../options/shared-ttl.js";
@@ -44,6 +44,8 @@ export interface Stm {
   delete(key: Bytes): void;
   /** Appends records when the transaction commits. If a condition fails, `stm` rejects with APPEND_CONDITION. */
   append(stream: Bytes, records: readonly NewRecord[], conditions?: AppendConditions): void;
+  /** Adds a job from `queue.job()` when the transaction commits, unless the queue already has its id. */
+  enqueue(job: JobOperation): void;
 }
 
 export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
@@ -70,6 +72,8 @@ export class Attempt implements Stm {
   /** The last write of each key. */
   readonly #writes = new Map<string, Operation>();
   readonly #appends: Operation[] = [];
+  /** The jobs to add, by the name of the key that makes each one unique. */
+  readonly #jobs = new Map<string, Operation>();
   /** The error of a failed read. Once it is set, the attempt cannot commit, even if the body caught the error. */
   #failure: Error | null = null;
   #isOver = false;
@@ -111,8 +115,8 @@ export class Attempt implements Stm {
 
   /** Returns the accessed keys, with `prefix` in front. A key's value in the map is true if the attempt writes it. */
   keys(prefix: string): Map<string, boolean> {
-    const names = [...this.#reads.keys(), ...this.#writes.keys()];
-    return new Map(names.map((name) => [prefix + name, this.#writes.has(name)]));
+    const names = [...this.#reads.keys(), ...this.#writes.keys(), ...this.#jobs.keys()];
+    return new Map(names.map((name) => [prefix + name, this.#writes.has(name) || this.#jobs.has(name)]));
   }
 
   /** Returns the prefixed names of the keys that were both read and written. */
@@ -165,14 +169,27 @@ export class Attempt implements Stm {
     this.#appends.push(append(stream, records, conditions));
   }
 
+  enqueue(job: JobOperation): void {
+    const { id, op } = Object(job) as Partial<JobOperation>;
+    const key = typeof id === "string" && op?.kind === "txn" ? op.compares[0]?.range.start : undefined;
+    if (key === undefined)
+      throw new RaftKvError("INVALID_ARGUMENT", "tx.enqueue() takes the result of queue.job()");
+    const name = this.#nameOf(key);
+    if (!this.#jobs.has(name)) this.#jobs.set(name, job);
+  }
+
+  /** Returns the writes and their conditions. All reads came from one revision, so without writes nothing is checked. */
+  changes(): { readonly compares: readonly Compare[]; readonly operations: readonly Operation[] } {
+    const operations = [...this.#writes.values(), ...this.#appends, ...this.#jobs.values()];
+    return { compares: operations.length === 0 ? [] : this.#unchanged(), operations };
+  }
+
   /** Resolves with false, having written nothing, if a key that was read has changed. */
   async commit(options: RequestOptions): Promise<boolean> {
-    // All reads came from one revision, so a read-only transaction needs no check.
-    if (this.#writes.size === 0 && this.#appends.length === 0) return true;
-    const operations = [...this.#writes.values()];
-    const txn = this.#client.txn().if(...this.#unchanged());
-    const { succeeded } = await txn.then(...operations, ...this.#appends).commit(options);
-    return succeeded;
+    const { compares, operations } = this.changes();
+    if (operations.length === 0) return true;
+    const txn = this.#client.txn().if(...compares);
+    return (await txn.then(...operations).commit(options)).succeeded;
   }
 
   #unchanged(): Compare[] {

@@ -52,6 +52,8 @@ interface TransactOptions {
   /** The minimum timeout of each read and of the commit, however late they start. */
   readonly requestMsMin: number;
   readonly signal: AbortSignal | null;
+  /** Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. */
+  readonly commit?: (attempt: Attempt) => Promise<boolean>;
 }
 
 /** A TIMEOUT that was caused by conflicts with other writers, not by an outage. */
@@ -80,6 +82,7 @@ class RetryLoop {
   readonly #timeoutMs: number;
   readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
+  readonly #ownCommit: TransactOptions["commit"];
   readonly #endMs: number;
   #turn: Turn | null = null;
   #conflicts = 0;
@@ -87,11 +90,12 @@ class RetryLoop {
   /** The duration of the last run, including its commit. */
   #runMs = 0;
 
-  constructor(context: StmContext, { requestMsMin, signal, timeoutMs }: TransactOptions) {
+  constructor(context: StmContext, { commit, requestMsMin, signal, timeoutMs }: TransactOptions) {
     this.#context = context;
     this.#timeoutMs = timeoutMs;
     this.#requestMsMin = requestMsMin;
     this.#signal = signal;
+    this.#ownCommit = commit;
     this.#endMs = performance.now() + timeoutMs;
   }
 
@@ -161,6 +165,7 @@ class RetryLoop {
     // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
     const mayYield = this.#conflicts === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
     if (mayYield && turns.isClaimed(attempt.keys(prefix))) return false;
+    if (this.#ownCommit !== undefined) return this.#ownCommit(attempt);
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }

@@ -16,7 +16,7 @@ function namesIn(text: string, head: RegExp, member: RegExp): string[] {
 }
 
 describe("the manual of the client and its streams", () => {
-  const text = ["client", "streams", "reference/client", "reference/streams"]
+  const text = ["client", "streams", "reference/client", "reference/streams", "queues", "reference/queues"]
     .map((page) => readFileSync(new URL(`../../../../docs/${page}.md`, import.meta.url), "utf8"))
     .join("\n");
   const sources = readdirSync(SRC, { recursive: true, encoding: "utf8" })
@@ -36,7 +36,7 @@ describe("the manual of the client and its streams", () => {
     const methods = sources.flatMap((source) =>
       namesIn(
         source,
-        /^export class (?:Client|KeyValueClient|JsonValues|Mirror|Members|Appender|Lease|Lock|Election|Watch|Txn|KeyValue|Comparison|Stream|StreamWriter|StreamReading|StreamRecord)\b/,
+        /^export class (?:Client|KeyValueClient|JsonValues|Mirror|Members|Appender|Lease|Lock|Election|Watch|Txn|KeyValue|Comparison|Stream|StreamWriter|StreamReading|StreamRecord|Queue|Worker)\b/,
         /^ {2}(?:async |get |\*|async \*)*(?!constructor)([a-z]\w*)(?:<[^(]*>)?\(/gm,
       ),
     );

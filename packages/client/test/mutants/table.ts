@@ -77,7 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "places stand in the order of their leases, not of their arrival",
-    file: "recipes/queue.ts",
+    file: "recipes/waiting-line.ts",
     original: "left.createRevision - right.createRevision",
     replacement: "left.lease - right.lease",
     tests: ["recipes/several-waiters"],

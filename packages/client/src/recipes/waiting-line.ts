@@ -18,7 +18,7 @@ const BACKOFF_MS = { first: 10, last: 500 };
 /** These errors concern a particular lease or revision. A retry uses new ones, so it can succeed. */
 const FIXED_BY_RETRY: ReadonlySet<ErrorCode> = new Set(["LEASE_NOT_FOUND", "COMPACTED", "FUTURE_REVISION"]);
 
-export interface QueueEntry {
+export interface LineEntry {
   /** The entry's key, which is attached to the lease. */
   readonly key: string;
   /** The key's create revision. It is larger for every later entry, so it serves as the fencing token. */
@@ -30,7 +30,7 @@ export interface QueueEntry {
  * The queue behind a lock or election. Each entry is a key under `name/` that is attached to a lease. Entries are
  * ordered by create revision, and the first one holds the lock or is the leader.
  */
-export class Queue {
+export class WaitingLine {
   readonly prefix: string;
   readonly #client: RecipeClient;
 
@@ -64,7 +64,7 @@ export function requestOptionsOf({ signal, timeoutMs }: RequestOptions): Request
 }
 
 /** Leaves the queue by revoking the lease. It succeeds if the lease is already gone. */
-export async function leaveQueue(lease: Lease, options: RequestOptions): Promise<void> {
+export async function leaveLine(lease: Lease, options: RequestOptions): Promise<void> {
   try {
     await lease.revoke(options);
   } catch (error) {

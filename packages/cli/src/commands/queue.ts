@@ -1,0 +1,213 @@
+import type { DeadJob, Queue, QueueCounts } from "@raftkv/client";
+import type { Argv } from "yargs";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import type { Chosen, Context } from "../context.js";
+import { CliError, usageError } from "../errors.js";
+import { EXIT } from "../exit-codes.js";
+import type { ExitCode } from "../exit-codes.js";
+import { shownBytes } from "../input/byte-text.js";
+import { parseLongDuration } from "../input/duration.js";
+import { counted, wholeNumber } from "../input/numbers.js";
+import { readValue } from "../input/standard-input.js";
+import { say, sayJson, sayTable, textOf } from "../output/output.js";
+import { clusterOptions, flagOption, textOption } from "./options.js";
+import { nonEmptyText } from "./stream/options.js";
+
+interface QueueArguments extends ClusterOptions {
+  readonly name: string;
+}
+
+type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
+
+const STATES = ["waiting", "delayed", "active", "dead"] as const;
+const SHOWN_CHARACTERS = 100;
+
+function withQueue<T>(
+  context: Context,
+  argv: QueueArguments,
+  body: (queue: Queue) => Promise<T>,
+): Promise<T> {
+  const name = nonEmptyText("NAME", argv.name);
+  return withClient(context, argv, (client) => body(client.queue(name)));
+}
+
+/** Shortens a text to one cell of a table. `--json` prints it whole. */
+function cellOf(text: string): string {
+  const short = text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
+  return shownBytes(Buffer.from(short.replaceAll(/\s+/g, " ")), "raw");
+}
+
+function sayCounts(context: Context, queues: readonly (QueueCounts & { name: string })[]): Promise<void> {
+  const rows = queues.map((queue) => [queue.name, ...STATES.map((state) => queue[state])]);
+  return sayTable(context, ["name", ...STATES], rows);
+}
+
+async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
+  const queues: (QueueCounts & { name: string })[] = [];
+  await withClient(context, argv, async (client) => {
+    for await (const name of client.queues()) queues.push({ name, ...(await client.queue(name).counts()) });
+  });
+  if (argv.json) sayJson(context, queues);
+  else await sayCounts(context, queues);
+  return EXIT.done;
+}
+
+async function show(context: Context, argv: QueueArguments & Texts<"limit">): Promise<ExitCode> {
+  const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
+  const deadJobs: DeadJob[] = [];
+  const counts = await withQueue(context, argv, async (queue) => {
+    for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
+    return { name: queue.name, ...(await queue.counts()) };
+  });
+  if (argv.json) {
+    sayJson(context, { ...counts, deadJobs });
+    return EXIT.done;
+  }
+  await sayCounts(context, [counts]);
+  if (deadJobs.length === 0) return EXIT.done;
+  const rows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
+    const shownData = data === undefined ? null : cellOf(JSON.stringify(data));
+    return [cellOf(id), attempts, new Date(diedAtMs).toJSON(), shownData, cellOf(error)];
+  });
+  say(context, "");
+  await sayTable(context, ["id", "attempts", "died", "data", "error"], rows);
+  return EXIT.done;
+}
+
+async function dataOf(context: Context, given: string | undefined): Promise<unknown> {
+  const text = given === undefined ? textOf(await readValue(context.input)) : nonEmptyText("DATA", given);
+  try {
+    return JSON.parse(text?.replace(/^\uFEFF/, "") ?? "", (_, value: unknown) => {
+      if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
+      throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
+    });
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    throw usageError(`DATA must be JSON, such as '{"to":"ann"}' or '"a text"'`);
+  }
+}
+
+async function add(
+  context: Context,
+  argv: QueueArguments & Texts<"data" | "id" | "delay" | "attempts" | "backoff">,
+): Promise<ExitCode> {
+  const options = {
+    id: argv.id === undefined ? undefined : nonEmptyText("--id", argv.id),
+    delayMs: argv.delay === undefined ? undefined : parseLongDuration("--delay", argv.delay),
+    attempts: argv.attempts === undefined ? undefined : wholeNumber("--attempts", argv.attempts, 1),
+    backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
+  };
+  const data = await dataOf(context, argv.data);
+  const { added, id } = await withQueue(context, argv, (queue) => queue.add(data, options));
+  if (!added)
+    throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
+  if (argv.json) sayJson(context, { id });
+  else say(context, id);
+  return EXIT.done;
+}
+
+async function retry(
+  context: Context,
+  argv: QueueArguments & Texts<"id"> & { all: boolean },
+): Promise<ExitCode> {
+  if (argv.all === (argv.id !== undefined)) throw usageError("give one of ID and --all");
+  const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
+  let retried = 0;
+  await withQueue(context, argv, async (queue) => {
+    for await (const job of id === null ? queue.dead() : [{ id }]) {
+      // A damaged job must not keep the others from being retried.
+      if ("data" in job && job.data === undefined)
+        context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
+      else if (await queue.retry(job.id)) retried += 1;
+    }
+  });
+  if (id !== null && retried === 0)
+    throw new CliError("JOB_NOT_FOUND", EXIT.negative, `the queue has no dead job ${JSON.stringify(id)}`);
+  if (argv.json) sayJson(context, { retried });
+  else say(context, `${counted(retried, "job")} retried`);
+  return EXIT.done;
+}
+
+async function purge(
+  context: Context,
+  argv: QueueArguments & { all: boolean; yes: boolean },
+): Promise<ExitCode> {
+  const removed = await withQueue(context, argv, async (queue) => {
+    if (argv.yes) return queue.purge(argv.all ? "all" : "dead");
+    const counts = await queue.counts();
+    const states = argv.all ? STATES : (["dead"] as const);
+    const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
+    throw new CliError(
+      "NOT_CONFIRMED",
+      EXIT.usage,
+      `nothing was changed: add --yes to remove the jobs (${jobs})`,
+    );
+  });
+  if (argv.json) sayJson(context, { removed });
+  else say(context, `${counted(removed, "job")} removed`);
+  return EXIT.done;
+}
+
+export function queueCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+  const limit = "the time limit for each request";
+  const named = (command: Argv) =>
+    clusterOptions(
+      command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }),
+      limit,
+    );
+  return parser
+    .usage("$0 queue <command>\n\nA queue holds jobs for the workers that programs start with queue.work().")
+    .command(
+      "list",
+      "list the queues, with the number of jobs in each state",
+      (command) => clusterOptions(command, limit).example("$0 queue list", "one row per queue"),
+      (argv) => void (chosen.action = () => list(context, argv)),
+    )
+    .command(
+      "show <name>",
+      "show a queue's counts, and its dead jobs with their errors",
+      (command) =>
+        named(command)
+          .option("limit", textOption("the maximum number of dead jobs", "20"))
+          .example("$0 queue show mail --json", "with the whole data and error of each dead job"),
+      (argv) => void (chosen.action = () => show(context, argv)),
+    )
+    .command(
+      "add <name> [data]",
+      "add a job, and print its id",
+      (command) =>
+        named(command)
+          .positional("data", {
+            type: "string",
+            describe: "the job's data as JSON; by default, standard input",
+          })
+          .option("id", textOption("add the job only if no other job has this id", "a random id"))
+          .option("delay", textOption("the time before the job may begin: 30s, 2h, 7d", "none"))
+          .option("attempts", textOption("the number of attempts before the job is dead", "5"))
+          .option("backoff", textOption("the pause after the first failure, which then doubles", "1s"))
+          .example(`$0 queue add mail '{"to":"ann"}' --delay 10m`, "a job that is due in ten minutes"),
+      (argv) => void (chosen.action = () => add(context, argv)),
+    )
+    .command(
+      "retry <name> [id]",
+      "give a dead job all its attempts again",
+      (command) =>
+        named(command)
+          .positional("id", { type: "string", describe: "the id that `queue show` prints" })
+          .option("all", flagOption("retry all dead jobs"))
+          .example("$0 queue retry mail --all", "after the cause of the failures is fixed"),
+      (argv) => void (chosen.action = () => retry(context, argv)),
+    )
+    .command(
+      "purge <name>",
+      "remove the dead jobs, or all jobs",
+      (command) =>
+        named(command)
+          .option("all", flagOption("remove waiting, delayed and active jobs too"))
+          .option("yes", flagOption("remove the jobs; without this, only count them"))
+          .example("$0 queue purge mail --yes", "remove the dead jobs"),
+      (argv) => void (chosen.action = () => purge(context, argv)),
+    )
+    .demandCommand(1, "queue needs a command: list, show, add, retry or purge");
+}

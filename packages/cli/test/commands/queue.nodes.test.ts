@@ -1,0 +1,47 @@
+import { connect } from "@raftkv/client";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { expect } from "chai";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+
+describe("raftkv queue", () => {
+  const { json, must, node, run } = commandsOnOneNode();
+  const refused = async (line: string): Promise<string> => {
+    const { code, err } = await run([...line.split(" "), "--json"]);
+    return `${code} ${(JSON.parse(err) as { error: { code: string } }).error.code}`;
+  };
+
+  it("adds jobs from an argument or a pipe, and refuses what is no job", async () => {
+    expect(await must('queue add mail {"to":"ann"} --id 007')).to.equal("007\n");
+    expect(await json("queue add mail --delay 2d", { input: Buffer.from('\ufeff"bob"\r\n') })).to.have.keys(
+      "id",
+    );
+    expect(await refused("queue add mail 1 --id 007")).to.equal("1 JOB_EXISTS");
+    for (const rest of ["ann", "12345678901234567890", "1 --attempts 0", "1 --delay soon"])
+      expect(await refused(`queue add mail ${rest}`), rest).to.equal("2 USAGE");
+    expect(await refused("queue add a/b 1")).to.equal("2 INVALID_ARGUMENT");
+    expect(await must("queue list")).to.match(/^NAME +WAITING +DELAYED +ACTIVE +DEAD\nmail +1 +1 +0 +0\n$/);
+  });
+
+  it("shows, retries and purges dead jobs, and purges only with --yes", async () => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    const queue = client.queue("print");
+    for (const id of ["a", "b", "c", "d"]) await must(`queue add print [1] --id ${id} --attempts 1`);
+    const worker = queue.work(() => Promise.reject(new Error("out of\npaper")), { onError: () => {} });
+    await until("all are dead", async () => (await queue.counts()).dead === 4);
+    await worker.close();
+    expect(await must("queue show print --limit 1")).to.match(
+      /print +0 +0 +0 +4\n\nID .*\na +1 +\S+Z +\[1\] +out of paper\n$/,
+    );
+    expect((await json("queue show print"))["deadJobs"]).to.have.length(4);
+
+    expect(await must("queue retry print a")).to.equal("1 job retried\n");
+    expect(await refused("queue retry print a")).to.equal("1 JOB_NOT_FOUND");
+    expect(await refused("queue retry print")).to.equal("2 USAGE");
+    for (const flags of ["", " --all"])
+      expect(await refused(`queue purge print${flags}`)).to.equal("2 NOT_CONFIRMED");
+    expect(await json("queue retry print --all")).to.deep.equal({ retried: 3 });
+    expect(await must("queue purge print --yes")).to.equal("0 jobs removed\n");
+    expect(await json("queue purge print --all --yes")).to.deep.equal({ removed: 4 });
+  });
+});

@@ -1,0 +1,104 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { delay, performance } from "@raftkv/protocol/timers";
+import type { RequestOptions } from "../options/options.js";
+import type { Stream } from "../stream/stream.js";
+import { placeOf } from "./layout.js";
+
+const FRESH_MS = 30_000;
+/** A slow reply gives an inexact reading, which is therefore replaced soon. */
+const SLOW = { replyMs: 100, freshMs: 1_000 };
+/** The fraction by which this machine's monotonic clock is assumed to drift at most. */
+const DRIFT = 1e-4;
+/** The monotonic clock stops while a machine is suspended, which shows as a jump of the wall clock. */
+const JUMP_MS = 1_000;
+const TRIM_EVERY = 64;
+const RETRY = { times: 100, pauseMs: 50 };
+
+interface Reading {
+  readonly clusterMs: number;
+  /** These three are times of `performance.now()`. */
+  readonly sentAt: number;
+  readonly receivedAt: number;
+  readonly staleAt: number;
+  readonly wallOffsetMs: number;
+}
+
+/**
+ * Follows the cluster's time (F11), whatever this machine's wall clock says. The cluster reveals its time in the
+ * timestamp of an append, so a reading appends an empty record to the queue's own stream.
+ */
+export class ClusterClock {
+  readonly #stream: Stream<string>;
+  #reading: Reading | null = null;
+  #pending: Promise<void> | null = null;
+  #order = 0;
+
+  constructor(stream: Stream<string>) {
+    this.#stream = stream;
+  }
+
+  get isFresh(): boolean {
+    const [reading, now] = [this.#reading, performance.now()];
+    if (reading === null || now > reading.staleAt) return false;
+    return Math.abs(Date.now() - now - reading.wallOffsetMs) < JUMP_MS;
+  }
+
+  /** A time that the cluster has certainly reached, even if the reading is stale. It is 0 before the first reading. */
+  get earliestMs(): number {
+    if (this.#reading === null) return 0;
+    return this.#reading.clusterMs + (performance.now() - this.#reading.receivedAt) * (1 - DRIFT);
+  }
+
+  /** A time that the cluster has not passed, provided that the reading is fresh. */
+  get latestMs(): number {
+    if (this.#reading === null) return 0;
+    return Math.ceil(this.#reading.clusterMs + 1 + (performance.now() - this.#reading.sentAt) * (1 + DRIFT));
+  }
+
+  /** Returns the place of a job that is due after `delayMs`. With a stale reading, the place may be too early. */
+  placeAfter(delayMs: number): string {
+    // The wall clock only orders jobs that are due at the same time.
+    this.#order = Math.max(this.#order + 1, Date.now() * 1000);
+    const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
+    return placeOf(nowMs + delayMs, this.#order);
+  }
+
+  /** Takes a reading unless the last one is fresh. Concurrent callers share one request. */
+  refresh(): Promise<void> {
+    if (this.isFresh) return Promise.resolve();
+    this.#pending ??= this.#read().finally(() => (this.#pending = null));
+    return this.#pending;
+  }
+
+  /** Deletes the stream, which the next reading creates again. */
+  async erase(options: RequestOptions): Promise<void> {
+    await this.#stream.delete(options);
+  }
+
+  async #read(): Promise<void> {
+    for (let tries = 1; ; tries += 1) {
+      try {
+        return await this.#append();
+      } catch (error) {
+        if (!(error instanceof RaftKvError)) throw error;
+        // The caller's own write has not been sent, so its outcome is not in doubt.
+        if (!error.outcomeKnown)
+          throw new RaftKvError("UNAVAILABLE", "the cluster did not tell its time", { cause: error });
+        // A purge has deleted the stream, and the name is free again in a moment.
+        if (error.code !== "STREAM_DELETING" || tries === RETRY.times) throw error;
+        await delay(RETRY.pauseMs);
+      }
+    }
+  }
+
+  async #append(): Promise<void> {
+    const sentAt = performance.now();
+    const { first, timestampMs } = await this.#stream.append([{ body: "" }]);
+    const receivedAt = performance.now();
+    const staleAt = receivedAt + (receivedAt - sentAt > SLOW.replyMs ? SLOW.freshMs : FRESH_MS);
+    const wallOffsetMs = Date.now() - receivedAt;
+    this.#reading = { clusterMs: timestampMs, sentAt, receivedAt, staleAt, wallOffsetMs };
+    // The next trim makes up for one that fails.
+    if (first % TRIM_EVERY === TRIM_EVERY - 1) this.#stream.trim(first).catch(() => {});
+  }
+}

@@ -1,0 +1,149 @@
+import { randomBytes } from "node:crypto";
+import { RaftKvError } from "@raftkv/protocol";
+import { compare, put } from "../operations.js";
+import type { JobOperation } from "../operations.js";
+import { NO_OPTIONS } from "../options/option-names.js";
+import { REQUEST_OPTIONS } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+import { requestOptionsOf } from "../recipes/waiting-line.js";
+import type { StreamContext } from "../stream/stream-context.js";
+import { toOperation, txn } from "../txn.js";
+import { encodeJson, toSchema } from "../values/schema.js";
+import type { Schema } from "../values/schema.js";
+import { queueContext } from "./context.js";
+import type { QueueClient, QueueContext } from "./context.js";
+import { countJobs, listDeadJobs, purgeJobs, refreshWithin, removeJob, retryJob } from "./inspect.js";
+import type { DeadJob, QueueCounts } from "./inspect.js";
+import { encodeJob, entryOf } from "./layout.js";
+import { ADD_OPTIONS, JOB_OPTIONS, QUEUE_OPTIONS } from "./queue-options.js";
+import { toAmount, toDuration, toName, toQueueName } from "./queue-options.js";
+import type { JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue-options.js";
+import { Worker } from "./worker.js";
+
+const DEFAULTS = { attempts: 5, backoffMs: 1_000 };
+const ATTEMPTS_MAX = 1_000_000;
+
+interface NewJob {
+  readonly id: string;
+  readonly data: Uint8Array;
+  readonly delayMs: number;
+  readonly attempts: number;
+  readonly backoffMs: number;
+}
+
+/** A durable queue of jobs, which any number of programs may add to and work on (C15). */
+export class Queue<Input = unknown, Output = Input> {
+  readonly name: string;
+  readonly #context: QueueContext;
+  readonly #schema: Schema<Input, Output> | null;
+
+  /** Use `client.queue`. */
+  constructor(
+    client: QueueClient,
+    shared: StreamContext,
+    name: string,
+    options: QueueOptions<Input, Output>,
+  ) {
+    QUEUE_OPTIONS.check("queue", options);
+    this.name = toQueueName(name);
+    this.#schema = toSchema(options.schema);
+    this.#context = queueContext(client, shared, name);
+  }
+
+  /**
+   * Adds a job. `added` is false if the queue already has a job with that id, whether waiting, active or dead.
+   * @throws {RaftKvError} INVALID_VALUE, and the errors of `put`.
+   */
+  async add(
+    data: Input,
+    options: JobOptions & RequestOptions = NO_OPTIONS,
+  ): Promise<{ readonly id: string; readonly added: boolean }> {
+    ADD_OPTIONS.check("add", options);
+    const job = this.#check(data, options);
+    const request = requestOptionsOf(options);
+    await refreshWithin(this.#context, request);
+    const { results } = await this.#context.client.txn().then(this.#operation(job)).commit(request);
+    return { id: job.id, added: results[0]?.kind === "txn" && results[0].succeeded };
+  }
+
+  /**
+   * Returns an operation that adds a job, for `txn().then()` or `tx.enqueue()`. If the id is taken, the operation does
+   * nothing and the rest of the transaction still commits.
+   * @throws {RaftKvError} INVALID_ARGUMENT or INVALID_VALUE.
+   */
+  job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
+    JOB_OPTIONS.check("job", options);
+    const operation = this.#operation(this.#check(data, options));
+    // The reading only helps to place later jobs, which are correct without it.
+    this.#context.clock.refresh().catch(() => {});
+    return operation;
+  }
+
+  /** Starts a worker, which runs until it or the client is closed. @throws {RaftKvError} INVALID_ARGUMENT. */
+  work(handler: JobHandler<Output>, options: WorkerOptions = NO_OPTIONS): Worker {
+    return new Worker(this.#context, this.#schema, handler as JobHandler, options);
+  }
+
+  /** Counts the jobs in each state, at one revision. Fails like `get`. */
+  async counts(options: RequestOptions = NO_OPTIONS): Promise<QueueCounts> {
+    REQUEST_OPTIONS.check("counts", options);
+    return countJobs(this.#context, requestOptionsOf(options));
+  }
+
+  /** Lists the jobs that have used up their attempts, in the order of their ids. Fails like `get`. */
+  async *dead(options: RequestOptions = NO_OPTIONS): AsyncGenerator<DeadJob, void, undefined> {
+    REQUEST_OPTIONS.check("dead", options);
+    yield* listDeadJobs(this.#context, requestOptionsOf(options));
+  }
+
+  /** Gives a dead job all its attempts again. Returns false if no dead job has this id. Fails like `put`. */
+  async retry(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
+    REQUEST_OPTIONS.check("retry", options);
+    return retryJob(this.#context, toName("job's id", id), requestOptionsOf(options));
+  }
+
+  /** Removes a job in any state. Returns false if there is none. An active job's writes are discarded. */
+  async remove(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
+    REQUEST_OPTIONS.check("remove", options);
+    return removeJob(this.#context, toName("job's id", id), requestOptionsOf(options));
+  }
+
+  /** Removes the dead jobs or all jobs, in several transactions, and returns their number. Fails like `put`. */
+  async purge(which: "dead" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
+    REQUEST_OPTIONS.check("purge", options);
+    if (which !== "dead" && which !== "all")
+      throw new RaftKvError(
+        "INVALID_ARGUMENT",
+        `purge() takes "dead" or "all", not ${JSON.stringify(which)}`,
+      );
+    return purgeJobs(this.#context, which, requestOptionsOf(options));
+  }
+
+  #check(data: Input, options: JobOptions): NewJob {
+    return {
+      id: options.id === undefined ? randomBytes(12).toString("hex") : toName("job's id", options.id),
+      data: Buffer.from(encodeJson(data, this.#schema)),
+      delayMs: toDuration("delayMs", options.delayMs ?? 0),
+      attempts: toAmount("attempts", options.attempts ?? DEFAULTS.attempts, ATTEMPTS_MAX),
+      backoffMs: toDuration("backoffMs", options.backoffMs ?? DEFAULTS.backoffMs),
+    };
+  }
+
+  #operation({ id, data, delayMs, attempts, backoffMs }: NewJob): JobOperation {
+    const { clock, layout } = this.#context;
+    const place = clock.placeAfter(delayMs);
+    const entry = entryOf(place, id);
+    const value = encodeJob({ header: { place, attempts, backoffMs, error: null }, data });
+    const writes = [put(layout.job + id, value), put(layout.due + entry, "0")];
+    // Without a fresh reading the place may be too early, so a key that the cluster expires holds the job back.
+    if (delayMs > 0 && !clock.isFresh)
+      writes.push(put(layout.delay + entry, "", { ttlSeconds: delayMs / 1000 }));
+    const isNew = compare(layout.job + id).version.equals(0);
+    const { op, nested } = toOperation(
+      txn()
+        .if(isNew)
+        .then(...writes),
+    );
+    return { op, asText: true, nested, id };
+  }
+}
