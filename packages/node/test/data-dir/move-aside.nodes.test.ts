@@ -16,11 +16,14 @@ describe("a damaged log with --auto, on real files and with TLS between the memb
 
   it("is kept byte for byte, other files stay, and the member gets its vote back", async () => {
     const client = await connect({ endpoints: nodes.endpoints });
-    await client.put("k", "v").finally(() => client.close());
+    await client.put("k", "v");
+    await client.close();
     const { dataDir } = nodes.option("n2");
     const { serverId } = await nodes.status("n2");
     await nodes.stop("n2");
-    const [first = ""] = readdirSync(join(dataDir, "wal")).filter((name) => name.endsWith(".wal")).sort();
+    const [first = ""] = readdirSync(join(dataDir, "wal"))
+      .filter((name) => name.endsWith(".wal"))
+      .sort();
     const segment = readFileSync(join(dataDir, "wal", first)).fill(0xff, 520, 530);
     writeFileSync(join(dataDir, "wal", first), segment);
     writeFileSync(join(dataDir, "notes.txt"), "the operator's own");

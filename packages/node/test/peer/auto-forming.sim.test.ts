@@ -113,6 +113,23 @@ describe("forming a cluster with --auto (R31)", () => {
       }
     }));
 
+  it("ends with one cluster of the nodes at the listed addresses, if two empty nodes have one name", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { random } = cluster.world;
+      const founders = cluster.names;
+      const { initialCluster } = cluster.settings.get("n2") ?? {};
+      for (const name of founders) cluster.wipe(name);
+      cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
+      for (const name of random.shuffled(cluster.names)) {
+        cluster.launch(name);
+        await pause(random.magnitude(1, 1_000));
+      }
+      // The twin keeps running, but it is not expected to vote.
+      cluster.machines.delete("twin");
+      await allVote(cluster);
+      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+    }));
+
   it("starts over if a founder is wiped while the others wait for a third", () =>
     simulate(OPTIONS, async (cluster) => {
       cluster.wipe("n3");

@@ -10,7 +10,7 @@ import type { Plan } from "./plan.js";
 const ELECTED = /^info: leader in term (\d+),/;
 const RESTART_MS = 500;
 /** A change of members must succeed within this time, which is far longer than the faults last. */
-export const CHANGE = { limitMs: 120_000, everyMs: 300 };
+const CHANGE = { limitMs: 120_000, everyMs: 300 };
 
 /** Does what a person and a service manager do for a cluster: restarts nodes, changes members and reads the logs. */
 export class Operator {

@@ -3,13 +3,14 @@
 import { until } from "@raftkv/kit";
 import { File } from "@raftkv/kit/sim";
 import type { Machine } from "@raftkv/kit/sim";
-import { CHANGE } from "../operator.js";
 import { last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
 
 /** The layout of the log's files is described in packages/raft/src/wal. */
 const SEGMENT_HEADER_BYTES = 512;
 const BATCH = { magic: "RWAB", headerBytes: 48, lengthAt: 8, numberAt: 16 };
+/** A node with --auto must have its vote back within this time, which is far longer than the faults last. */
+const RETURN = { limitMs: 120_000, everyMs: 300 };
 
 /** `lose` is called while the member is down, and returns what it has done, or null if it has done nothing. */
 function losing(name: string, lose: (scene: Scene, machine: Machine) => string | null): Fault {
@@ -59,7 +60,7 @@ async function harassReturn(scene: Scene, name: string, before: string | null): 
   const isListed = async (): Promise<boolean> => (await cluster.status(name)).clusterId !== null;
   for (let left = random.pick([0, 1, 3]); left > 0 && !over.aborted; left -= 1) {
     if (random.chance(0.5))
-      await until(`${name} has joined`, async () => over.aborted || (await isListed()), CHANGE);
+      await until(`${name} has joined`, async () => over.aborted || (await isListed()), RETURN);
     await last(scene);
     const struck = random.chance(0.3) ? name : (operator.leader ?? name);
     if (over.aborted || !cluster.machines.has(struck)) break;
@@ -70,7 +71,7 @@ async function harassReturn(scene: Scene, name: string, before: string | null): 
     operator.revive(struck);
   }
   const votes = async (): Promise<boolean> => (await cluster.page(name, "/voting")).status === 200;
-  await until(`${name} votes again`, votes, CHANGE);
+  await until(`${name} votes again`, votes, RETURN);
   if (serverIdOf(scene, name) === before) throw new Error(`${name} takes part although it has lost its log`);
   operator.returning = null;
   if (operator.flipped === null) operator.damaged = null;
