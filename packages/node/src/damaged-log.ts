@@ -1,7 +1,7 @@
 // With --auto, a node whose log is damaged starts again as an empty node, which the leader then replaces (R32).
 import { join } from "node:path";
 import { LOG_FORMAT } from "@raftkv/fsm";
-import { majority, nodeFileSystem } from "raft-ts";
+import { nodeFileSystem } from "raft-ts";
 import { isLogDamage } from "./base/errors.js";
 import { createDirectory, openRecordOf } from "./data-dir/identity.js";
 import type { NodeRecord } from "./data-dir/identity.js";
@@ -52,11 +52,10 @@ export async function retireDamagedServer(
     () => ({ group: FIRST_GROUP, term: 0 }),
     options,
   );
-  const needed = majority(record.members.filter(({ serverId }) => serverId !== null).length);
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
-  if (!(await areOthersWhole(options, identity, { logger, needed }))) {
+  if (!(await areOthersWhole(options, identity, logger))) {
     damage.message +=
-      `; the node moves its data aside once ${needed} other members are running: start them, and then this node. ` +
+      "; the node moves its data aside once a majority of the voters runs without it, on 0.3.0 or later: start them, and then this node. " +
       "If their data is lost too, run `raftkv admin force-new-cluster` on a survivor, or restore a backup";
     throw Object.assign(damage, { mayPass: true });
   }

@@ -1,7 +1,8 @@
+import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { KNOBS, environmentNameOf, flagOf, parseNodeOptions } from "@raftkv/node/configuration";
 import type { KnobName, RawNodeOptions } from "@raftkv/node/configuration";
-import { splitAddress } from "../connect/address.js";
+import { isLoopback, splitAddress } from "../connect/address.js";
 import type { Environment } from "../cluster/node-environment.js";
 import { EmbedError } from "./errors.js";
 import type { EmbedOptions, EmbedSettings } from "./types.js";
@@ -103,6 +104,12 @@ function tlsSettings({ caFile, certFile, keyFile }: NonNullable<Plan["tls"]>): R
   return { certFile, keyFile, trustedCaFile: caFile, clientCertAuth: true, ...peers };
 }
 
+/** Debian resolves a machine's own name to 127.0.1.1, so a node that listened on its name would be unreachable. */
+function listeningOn(address: string): string {
+  const parts = splitAddress(address);
+  return parts === null || isIP(parts.host) !== 0 || isLoopback(address) ? address : `0.0.0.0:${parts.port}`;
+}
+
 /** @throws {EmbedError} BAD_CONFIGURATION if an option is unknown or invalid, or a certificate is unusable. */
 export function readOptions(options: EmbedOptions, env: Environment): Plan {
   checkShape(options);
@@ -118,8 +125,8 @@ export function readOptions(options: EmbedOptions, env: Environment): Plan {
       ? null
       : { caFile: resolve(files.caFile), certFile: resolve(files.certFile), keyFile: resolve(files.keyFile) };
   const raw: RawNodeOptions = {
-    listenClient: own.client,
-    listenPeer: own.peer,
+    listenClient: tls === null ? own.client : listeningOn(own.client),
+    listenPeer: tls === null ? own.peer : listeningOn(own.peer),
     ...(tls === null ? {} : tlsSettings(tls)),
     ...Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined)),
     name,

@@ -10,7 +10,7 @@ import type { NodeOptions } from "../settings/options.js";
 import { checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 import { Founding, hasSameFounders } from "./founding.js";
-import { identityOf, isSame, lists, withUncommitted } from "./member-lists.js";
+import { hasMissedRemoval, identityOf, isSame, lists, withUncommitted } from "./member-lists.js";
 import type { Members } from "./member-lists.js";
 import { Standing } from "./standing.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
@@ -48,6 +48,8 @@ export class Formation {
   readonly standing: Standing;
   /** Whether this server is a voter in the newest configuration that it knows to be committed. */
   isVoter = false;
+  /** The number of voters, once the group is open and if this server is one of them. Otherwise 0. */
+  #voters = 0;
   /** Null without --auto. */
   readonly #founding: Founding | null;
   readonly #successors: Successors;
@@ -189,6 +191,7 @@ export class Formation {
       ...identityOf(this.#record, this.#options, this.#context.logFormat),
       members: this.#addressBook.asHeard(members),
       ...(this.#founding === null ? {} : { auto: { round, nextRound: this.#founding.nextRound } }),
+      ...(this.#voters === 0 ? {} : { voters: this.#voters }),
     };
   }
 
@@ -209,6 +212,7 @@ export class Formation {
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
     const own = serverId(this.#record.serverId);
     if (isCommitted) this.isVoter = configuration.voters.includes(own);
+    this.#voters = configuration.voters.includes(own) ? configuration.voters.length : 0;
     const directory = configuration.directory ?? null;
     if (directory === null) {
       this.#forgetUncommitted();
@@ -250,7 +254,8 @@ export class Formation {
    * @param address the address that this node dialled, or null if the peer dialled.
    */
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
-    if (this.#isReplaced(peer)) this.#context.onRemoved();
+    if (hasMissedRemoval(this.#record, peer)) this.#context.onRemoved();
+    if (this.members.some(({ name }) => name === peer.name)) this.standing.met(peer);
     const stranger = otherCluster(this, peer);
     if (stranger === null) this.#adopt(peer);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
@@ -312,13 +317,6 @@ export class Formation {
     const before = all();
     this.#addressBook.heard(peer, this.identity(), address);
     if (all() !== before) this.#context.onMembers();
-  }
-
-  /** Whether the peer has a newer member list without this server. If so, this server missed its own removal (R25). */
-  #isReplaced({ clusterId, members, membersIndex }: PeerIdentity): boolean {
-    const { record } = this;
-    const isLater = clusterId === record.clusterId && membersIndex > record.membersIndex;
-    return this.formed && isLater && !members.some((member) => member.serverId === record.serverId);
   }
 
   /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */

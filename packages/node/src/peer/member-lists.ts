@@ -16,6 +16,15 @@ export function lists({ members }: PeerIdentity, { name, serverId }: NodeRecord)
   return members.some((known) => known.name === name && known.serverId === serverId);
 }
 
+/** Whether the peer has a newer member list without this server. If so, this server missed its own removal (R25). */
+export function hasMissedRemoval(
+  record: NodeRecord,
+  { clusterId, members, membersIndex }: PeerIdentity,
+): boolean {
+  const isLater = clusterId === record.clusterId && membersIndex > record.membersIndex;
+  return clusterId !== null && isLater && !members.some((member) => member.serverId === record.serverId);
+}
+
 /**
  * Adds the committed members to those of an uncommitted configuration. A server stays listed until its removal or
  * replacement is committed, because that entry may be truncated, even by this very server as the next leader (R21).

@@ -1,6 +1,7 @@
 import { PEER_HELLO_BYTES_MAX } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { majority } from "raft-ts";
 import { withResolvers } from "../base/with-resolvers.js";
 import type { Logger } from "../log-lines/logger.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
@@ -10,22 +11,22 @@ import { LaneConnection } from "./lane.js";
 const ROLL_CALL_MS = 5_000;
 
 /**
- * Asks the other members, on behalf of a server that cannot start, whether `needed` of them are running. A node listens
- * only after it has opened its log, so an answer shows that its log is whole.
+ * Asks the other members, on behalf of a server that cannot start, whether a majority of the voters has whole logs. A
+ * node answers even while it is still opening its data, so an answer counts only if it has the field `voters`.
  */
 export async function areOthersWhole(
   options: NodeOptions,
   identity: PeerIdentity,
-  { logger, needed }: { readonly logger: Logger; readonly needed: number },
+  logger: Logger,
 ): Promise<boolean> {
   const certificates = LiveCertificates.ofPeerAddress(options, logger);
   const whole = new Set<string>();
+  let voters = 0;
+  let isRemoved = false;
+  const isEnough = (): boolean => isRemoved || whole.size >= majority(voters);
   const over = withResolvers();
   const others = identity.members.filter(({ name }) => name !== identity.name);
   const connections = others.map(({ name, peer: address }) => {
-    const count = (): void => {
-      if (whole.add(name).size >= needed) over.resolve();
-    };
     return new LaneConnection({
       lane: "snapshot",
       name: identity.name,
@@ -35,11 +36,19 @@ export async function areOthersWhole(
       certificates,
       logger,
       identity: () => identity,
-      meet: ({ clusterId }) =>
-        clusterId === identity.clusterId ? null : "it does not belong to the cluster",
-      onUp: count,
-      // Only a member knows that this server was removed, for example by `raftkv member replace`.
-      onRefused: (code) => (code === "REMOVED" ? count() : undefined),
+      meet(peer) {
+        if (peer.clusterId !== identity.clusterId) return "it does not belong to the cluster";
+        if (peer.voters === undefined) return "it does not vote, or has not opened its data yet";
+        voters = Math.max(voters, peer.voters);
+        whole.add(name);
+        return null;
+      },
+      onUp: () => (isEnough() ? over.resolve() : undefined),
+      // A majority has committed the removal, for example by `raftkv member replace`, and no longer needs this log.
+      onRefused(code) {
+        isRemoved ||= code === "REMOVED";
+        if (isRemoved) over.resolve();
+      },
       onDown: () => undefined,
     });
   });
@@ -48,5 +57,5 @@ export async function areOthersWhole(
   await over.promise;
   clearTimeout(timer);
   for (const connection of connections) connection.close();
-  return whole.size >= needed;
+  return isEnough();
 }

@@ -1,3 +1,4 @@
+import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { NodeRecord } from "../data-dir/identity.js";
 
@@ -19,10 +20,17 @@ export interface Refused {
 export class Standing {
   readonly #isAuto: boolean;
   readonly #refusals = new Map<string, Omit<Refused, "isWaiting"> & { readonly atMs: number }>();
+  /** The members that had no cluster at their last handshake. */
+  readonly #empty = new Set<string>();
   #patientUntilMs = 0;
 
   constructor(isAuto: boolean) {
     this.#isAuto = isAuto;
+  }
+
+  met({ clusterId, name }: PeerIdentity): void {
+    if (clusterId === null) this.#empty.add(name);
+    else this.#empty.delete(name);
   }
 
   refusedBy(name: string, { code, message }: Omit<Refused, "isWaiting">): void {
@@ -42,6 +50,8 @@ export class Standing {
 
   /** Returns the refusal that keeps this node out of its cluster, or null. */
   of(record: NodeRecord): Refused | null {
+    // A wiped peer has no say in who is a member, however many of them there are.
+    if (record.clusterId !== null) for (const name of this.#empty) this.#refusals.delete(name);
     const refusals = this.#fresh().filter(({ code }) => this.#counts(code, record));
     // A member stays in its cluster even if a minority of the others has been wiped or misconfigured.
     if (record.clusterId !== null && refusals.length * 2 <= record.members.length) return null;

@@ -19,5 +19,8 @@ export function whyNotFormed(formation: Formation): string {
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
   if (!isJoining) return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
   const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
-  return `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
+  const waiting = `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
+  return record.start === "join"
+    ? waiting
+    : `${waiting}. If the cluster that it has met is gone, restart this node`;
 }

@@ -53,6 +53,18 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(cluster.world.lines.some(({ text }) => /^warn.*force-new-cluster/.test(text))).to.equal(true);
     }));
 
+  it("keeps the only survivor healthy when the others are wiped and restart with --init", () =>
+    simulate({}, async (cluster, { name }) => {
+      const client = await cluster.connect();
+      const [moved = "", ...rest] = cluster.others(name);
+      // After a change of the members, an empty node with --init refuses the survivor with WRONG_CLUSTER.
+      await client.members.add("n4", { peer: cluster.peer(moved).replace(/\d+$/, "9"), learner: true });
+      await client.members.remove("n4");
+      restartEmpty(cluster, moved, ...rest);
+      await pause(AMPLE_MS);
+      expect(await probe(cluster, name, "/health")).to.match(/^200 /);
+    }));
+
   it("forms none with --cluster-id when all are wiped, until that setting is removed", () =>
     simulate(OPTIONS, async (cluster, { clusterId }) => {
       for (const name of cluster.names) cluster.configure(name, { clusterId: clusterId ?? "" });

@@ -62,6 +62,8 @@ export interface PeerIdentity {
   readonly floors?: readonly LogFloor[];
   /** Present only if the node runs with --auto. */
   readonly auto?: FormingRounds;
+  /** The number of voters. Present only if the node is one of them, and has opened its data without finding damage. */
+  readonly voters?: number;
 }
 
 /** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
@@ -141,7 +143,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
-  const { membersIndex, restored, logFormat, floors, auto } = identity;
+  const { membersIndex, restored, logFormat, floors, auto, voters } = identity;
   const wire = members.map((member) => [
     member.name,
     member.serverId,
@@ -150,14 +152,22 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
     member.witness,
   ]);
   const later: unknown[] = [membersIndex, restored, logFormat];
-  if (floors !== undefined || auto !== undefined) later.push(floorsToWire(floors ?? []));
-  if (auto !== undefined) later.push([auto.round, auto.nextRound]);
+  const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
+  if (rounds !== null || voters !== undefined) later.push(floorsToWire(floors ?? []), rounds, voters ?? null);
+  else if (floors !== undefined) later.push(floorsToWire(floors));
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, ...later];
 }
 
 function identityFromWire(fields: readonly unknown[]): PeerIdentity {
-  const [members, membersIndex, restored = null, logFormat = DEFAULT_LOG_FORMAT, floors, auto] =
-    fields.slice(5);
+  const [
+    members,
+    membersIndex,
+    restored = null,
+    logFormat = DEFAULT_LOG_FORMAT,
+    floors,
+    auto = null,
+    voters = null,
+  ] = fields.slice(5);
   if (!Array.isArray(members))
     throw new ProtocolError(`the members are ${describe(members)}: an array is wanted`);
   return {
@@ -171,7 +181,8 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     restored: restored === null ? null : text(restored, "the restored snapshot"),
     logFormat: count(logFormat, "the log's format"),
     ...(floors === undefined ? {} : { floors: floorsFromWire(floors) }),
-    ...(auto === undefined ? {} : { auto: roundsFromWire(auto) }),
+    ...(auto === null ? {} : { auto: roundsFromWire(auto) }),
+    ...(voters === null ? {} : { voters: count(voters, "the number of voters") }),
   };
 }
 

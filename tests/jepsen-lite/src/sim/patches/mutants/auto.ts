@@ -62,9 +62,9 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R32",
     says: "a damaged log is moved aside without a majority of the others",
-    file: "node/src/damaged-log.ts",
-    original: "{ logger, needed }",
-    replacement: "{ logger, needed: needed - 1 }",
+    file: "node/src/peer/roll-call.ts",
+    original: "whole.size >= majority(voters)",
+    replacement: "whole.size >= 1",
     tests: REPLACEMENT,
   },
   {
