@@ -71,8 +71,8 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R30",
     says: "/voting counts a learner as a voter",
     file: "node/src/peer/formation.ts",
-    original: "configuration.voters.includes(own)",
-    replacement: "[...configuration.voters, ...configuration.learners].includes(own)",
+    original: "isVoter = configuration.voters.includes(own)",
+    replacement: "isVoter = [...configuration.voters, ...configuration.learners].includes(own)",
     tests: REPLACEMENT,
   },
 ];
