@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { DEFAULT_APPEND_LIMITS, RaftKvError } from "@raftkv/protocol";
 import type { StreamChange, StreamChangeReply, StreamInfoReply } from "@raftkv/protocol";
 import type { Bytes } from "../bytes.js";
 import { appendCall } from "../calls/append-call.js";
@@ -48,6 +48,12 @@ export class Stream<K extends Bytes = Bytes> {
     this.#name = toStreamName(name);
     this.#context = context;
     this.name = name;
+  }
+
+  /** The cluster's limits for one append. The bytes include headers and a few bytes of framing for each record. */
+  get limits(): { readonly records: number; readonly bytes: number } {
+    const { bytes, records } = this.#context.limits()?.append ?? DEFAULT_APPEND_LIMITS;
+    return { records, bytes };
   }
 
   /**
