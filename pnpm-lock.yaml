@@ -167,6 +167,9 @@ importers:
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../etcd
+      '@raftkv/http':
+        specifier: workspace:*
+        version: link:../http
       '@raftkv/node':
         specifier: workspace:*
         version: link:../node
@@ -258,6 +261,16 @@ importers:
       fast-check:
         specifier: ^4.10.2
         version: 4.10.2
+
+  packages/http:
+    dependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
+    devDependencies:
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
 
   packages/node:
     dependencies:

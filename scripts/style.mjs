@@ -18,7 +18,8 @@ const MAY_IMPORT = {
   client: ["protocol"],
   node: ["raft", "fsm", "store", "protocol"],
   etcd: ["protocol", "node", "fsm", "store"],
-  cli: ["node", "etcd", "client"],
+  http: ["client"],
+  cli: ["node", "etcd", "client", "http"],
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
 

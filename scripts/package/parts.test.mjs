@@ -105,6 +105,7 @@ describe("the root's package.json", () => {
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
       "./embed": server("embed"),
+      "./http": entry("@raftkv/http", "."),
       "./node": server("node"),
       "./testing": server("testing"),
       "./package.json": "./package.json",

@@ -56,7 +56,11 @@ async function compileAndTest(shell, names, client) {
 /** The project must have `raftkv` installed. */
 export function tryTypes(shell) {
   cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true });
-  return compileAndTest(shell, ["raftkv", "raftkv/embed", "raftkv/node", "raftkv/testing"], "raftkv");
+  return compileAndTest(
+    shell,
+    ["raftkv", "raftkv/embed", "raftkv/http", "raftkv/node", "raftkv/testing"],
+    "raftkv",
+  );
 }
 
 /** Runs the examples of 0.1.0 and their test from git's history. The project must have `@raftkv/*` installed. */

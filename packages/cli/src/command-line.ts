@@ -100,6 +100,8 @@ function checkFlags(args: readonly string[]): void {
       throw usageError(
         `there is no ${secret}, since other processes can read arguments: use --password-file, --new-password-file or the prompt`,
       );
+    // `--listen` is a flag of `elect`, but takes an address in `stream serve`.
+    if (args.includes("stream") && arg.startsWith("--listen=")) continue;
     const match = /^--([a-z-]+)=(.*)$/s.exec(arg);
     if (match === null || !FLAGS.has(match[1] ?? "") || match[2] === "true" || match[2] === "false") continue;
     throw usageError(

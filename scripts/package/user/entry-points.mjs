@@ -4,12 +4,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "raftkv";
 import { embedNode } from "raftkv/embed";
+import { durableStreams } from "raftkv/http";
 import { parseNodeOptions } from "raftkv/node";
 import { freePorts, startTestCluster } from "raftkv/testing";
 
 const require = createRequire(import.meta.url);
 assert.equal(require("raftkv").connect, connect);
 assert.equal(require("raftkv/embed").embedNode, embedNode);
+assert.equal(require("raftkv/http").durableStreams, durableStreams);
 assert.equal(require("raftkv/node").parseNodeOptions, parseNodeOptions);
 assert.equal(require("raftkv/testing").startTestCluster, startTestCluster);
 
@@ -17,6 +19,9 @@ const cluster = await startTestCluster({ nodes: 1 });
 const client = await connect({ endpoints: [...cluster.endpoints] });
 await client.put("key", "value");
 assert.equal((await client.get("key"))?.text(), "value");
+const streams = durableStreams(client, { authorize: () => true });
+assert.equal((await streams.fetch(new Request("http://localhost/log", { method: "PUT" }))).status, 201);
+await streams.close();
 const { version } = await cluster.node(await cluster.leader()).status();
 assert.equal(version, require("raftkv/package.json").version);
 await client.close();

@@ -4,6 +4,7 @@ import { appendCommand } from "./stream/append.js";
 import { deleteCommand, fenceCommand, trimCommand } from "./stream/change.js";
 import { createCommand } from "./stream/create.js";
 import { readCommand } from "./stream/read.js";
+import { serveCommand } from "./stream/serve.js";
 import { infoCommand, listCommand } from "./stream/show.js";
 
 const COMMANDS = [
@@ -15,6 +16,7 @@ const COMMANDS = [
   trimCommand,
   fenceCommand,
   deleteCommand,
+  serveCommand,
 ];
 
 export function streamCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
@@ -22,6 +24,6 @@ export function streamCommands(parser: Argv, context: Context, chosen: Chosen): 
   for (const command of COMMANDS) built = command(built, context, chosen);
   return built.demandCommand(
     1,
-    "stream needs a command: append, read, list, info, create, trim, fence or delete",
+    "stream needs a command: append, read, list, info, create, trim, fence, delete or serve",
   );
 }

@@ -1,0 +1,117 @@
+import { once } from "node:events";
+import type { IncomingMessage, Server } from "node:http";
+import { isIP } from "node:net";
+import type { Argv } from "yargs";
+import { isLoopback, splitAddress } from "../../connect/address.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import type { Chosen, Context } from "../../context.js";
+import { untilSignalled } from "../../ending-signals.js";
+import { CliError, usageError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { say, sayJson } from "../../output/output.js";
+import { clusterOptions, flagOption, textOption } from "../options.js";
+import { nonEmptyText } from "./options.js";
+
+interface ServeArguments extends ClusterOptions {
+  readonly listen: string | undefined;
+  readonly namespace: string | undefined;
+  readonly origins: string | undefined;
+  readonly insecure: boolean;
+}
+
+/** The protocol's default port, and the path that its tools expect. */
+const DEFAULT_ADDRESS = "127.0.0.1:4437";
+const BASE_PATH = "/v1/stream/";
+/** The time that requests in progress get when the command is told to stop. */
+const GRACE_MS = 1_000;
+
+/**
+ * A foreign site can point its own name at 127.0.0.1, and its page then counts as the same origin (DNS rebinding). Such
+ * a request still carries the site's name in its Host header.
+ */
+function hasOwnHost({ headers }: IncomingMessage, origins: readonly string[]): boolean {
+  const name = (headers.host ?? "").replace(/:\d+$/, "").toLowerCase();
+  if (name === "localhost" || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0) return true;
+  return origins.some((origin) => new URL(origin).hostname === name);
+}
+
+async function listen(server: Server, address: string, host: string, port: number): Promise<void> {
+  try {
+    await once(server.listen(port, host), "listening");
+  } catch (error) {
+    throw new CliError(
+      "LISTEN_FAILED",
+      EXIT.notYet,
+      `cannot listen on ${address}: ${(error as Error).message}`,
+    );
+  }
+}
+
+async function serve(context: Context, argv: ServeArguments): Promise<ExitCode> {
+  const address = nonEmptyText("--listen", argv.listen ?? DEFAULT_ADDRESS);
+  const parts = splitAddress(address);
+  if (parts === null) throw usageError(`--listen is "${address}": expected HOST:PORT`);
+  const isLocal = isLoopback(address);
+  if (!isLocal && !argv.insecure)
+    throw usageError(
+      `anyone who can reach ${address} could read, write and delete the streams: add --insecure to allow that`,
+    );
+  const origins = argv.origins === undefined ? [] : nonEmptyText("--origins", argv.origins).split(",");
+  const namespace = argv.namespace === undefined ? null : nonEmptyText("--namespace", argv.namespace);
+  const [{ createServer }, { durableStreams }] = await Promise.all([
+    import("node:http"),
+    import("@raftkv/http"),
+  ]);
+  await withClient(context, argv, (client) =>
+    untilSignalled(async (signal) => {
+      const streams = durableStreams(namespace === null ? client : client.namespace(namespace), {
+        basePath: BASE_PATH,
+        origins,
+        authorize: (request: IncomingMessage) => !isLocal || hasOwnHost(request, origins),
+      });
+      const server = createServer(streams.node);
+      try {
+        await listen(server, address, parts.host, parts.port);
+        const url = `http://${address}${BASE_PATH}`;
+        if (argv.json) sayJson(context, { url });
+        else say(context, `serving streams at ${url}`);
+        if (!signal.aborted) await once(signal, "abort");
+      } finally {
+        const grace = AbortSignal.timeout(GRACE_MS);
+        const stopped = Promise.all([streams.close(), new Promise((resolve) => server.close(resolve))]);
+        await Promise.race([stopped, once(grace, "abort")]);
+        server.closeAllConnections();
+      }
+    }),
+  );
+  return EXIT.done;
+}
+
+export function serveCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+  return parser.command(
+    "serve",
+    "serve resumable streams over HTTP (Durable Streams)",
+    (command) =>
+      clusterOptions(command, "the time limit for each request to the cluster")
+        .option("listen", textOption("the address to listen on, HOST:PORT", DEFAULT_ADDRESS))
+        .option("namespace", textOption("keep the streams under this key prefix", "none"))
+        .option("origins", textOption("allow web pages from these origins, separated by commas", "none"))
+        .option(
+          "insecure",
+          flagOption("allow an address other than loopback, although there is no login or TLS"),
+        )
+        .epilogue(
+          `A stream's URL is ${BASE_PATH}PATH. These streams are separate from those of \`stream append\`.`,
+        )
+        .example("$0 stream serve", `listen on ${DEFAULT_ADDRESS}`)
+        .example(
+          "$0 stream serve --origins http://localhost:5173",
+          "allow the pages of a development server",
+        ),
+    (argv) => {
+      chosen.action = () => serve(context, argv);
+    },
+  );
+}

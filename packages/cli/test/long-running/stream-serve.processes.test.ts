@@ -1,0 +1,65 @@
+import { once } from "node:events";
+import { request } from "node:http";
+import type { IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
+import { expect } from "chai";
+import { freePorts } from "@raftkv/node";
+import { PATIENTLY, raftkv } from "../support/captured.js";
+import { oneNode } from "../support/one-node.js";
+import { Program, RAFTKV } from "./running.js";
+
+describe("raftkv stream serve", () => {
+  const node = oneNode();
+
+  it("serves programs on this machine, but neither a foreign page nor a rebound name", async () => {
+    const [port = 0] = await freePorts(1);
+    const env = { RAFTKV_ENDPOINTS: node.endpoint };
+    const args = [
+      "stream",
+      "serve",
+      `--listen=127.0.0.1:${port}`,
+      "--origins",
+      "https://app.test",
+      PATIENTLY,
+    ];
+    const server = new Program([...RAFTKV, ...args], env);
+    await server.printed(/serving streams at http:\/\/127.0.0.1:\d+\/v1\/stream\//);
+    const send = async (
+      method: string,
+      fields: Record<string, string>,
+      query = "",
+    ): Promise<IncomingMessage> => {
+      const headers = { "content-type": "text/plain", ...fields };
+      const sent = request({ host: "127.0.0.1", port, method, headers, path: `/v1/stream/log${query}` });
+      return ((await once(sent.end(method === "POST" ? "x" : ""), "response")) as [IncomingMessage])[0];
+    };
+    expect((await send("PUT", {})).statusCode).to.equal(201);
+    const rebound = { host: `rebound.test:${port}`, origin: `http://rebound.test:${port}` };
+    const statuses = [];
+    for (const headers of [
+      { host: `localhost:${port}` },
+      { origin: "https://app.test" },
+      { origin: "https://other.test" },
+      rebound,
+    ])
+      statuses.push((await send("POST", headers)).statusCode);
+    expect(statuses).to.deep.equal([204, 204, 403, 403]);
+    expect((await send("GET", { host: rebound.host })).statusCode).to.equal(403);
+
+    const second = await raftkv(args, { env });
+    expect([second.code, second.err]).to.satisfy(
+      ([code, err]: unknown[]) => code === 69 && /LISTEN_FAILED/.test(String(err)),
+    );
+    const live = await send("GET", {}, "?offset=-1&live=sse");
+    server.child.kill("SIGTERM");
+    expect(await text(live)).to.include("data:xx\n");
+    expect(await server.ended()).to.equal("SIGTERM");
+  });
+
+  it("listens beyond loopback only with --insecure", async () => {
+    // Without an endpoint the command could not get as far as listening, even if this check were missing.
+    const { code, err } = await raftkv(["stream", "serve", "--listen", "0.0.0.0:4437"]);
+    expect(code).to.equal(2);
+    expect(err).to.include("--insecure");
+  });
+});

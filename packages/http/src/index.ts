@@ -1,0 +1,35 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Client } from "@raftkv/client";
+import { Handler } from "./handler.js";
+import { toSettings } from "./options.js";
+import type { DurableStreamsOptions } from "./options.js";
+import { serveFetch } from "./transport/fetch.js";
+import { serveNode } from "./transport/node.js";
+
+export type { DurableStreamsOptions, StreamAccess } from "./options.js";
+
+/** A request handler in two forms. Both are bound, so they can be passed around on their own. */
+export interface DurableStreams extends AsyncDisposable {
+  /** The handler for node:http and Express. It must run before any body parser. */
+  readonly node: (request: IncomingMessage, response: ServerResponse) => void;
+  /** The handler for servers that turn a Request into a Response, such as Hono and Next.js. */
+  readonly fetch: (request: Request) => Promise<Response>;
+  /** Ends the live reads, stops sweeping, and answers later requests with 503. The client stays open. */
+  close(): Promise<void>;
+}
+
+/**
+ * Serves the Durable Streams protocol. All state is in the cluster, so any number of handlers can serve the same streams.
+ * @throws {RaftKvError} INVALID_ARGUMENT.
+ */
+export function durableStreams(client: Client, options: DurableStreamsOptions): DurableStreams {
+  const settings = toSettings(options);
+  const handler = new Handler(client, settings);
+  const close = (): Promise<void> => handler.close();
+  return {
+    node: (request, response) => void serveNode(handler, request, response),
+    fetch: (request) => serveFetch(handler, request),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

@@ -1,0 +1,54 @@
+import type { IncomingMessage } from "node:http";
+import { RaftKvError } from "@raftkv/client";
+
+/** What a request wants to do. */
+export interface StreamAccess {
+  /** The decoded path below `basePath`, such as `chat/42`. It has no empty, `.` or `..` segment. */
+  readonly path: string;
+  /** True for PUT, POST and DELETE. */
+  readonly writes: boolean;
+}
+
+export interface DurableStreamsOptions {
+  /** Returns true to allow a request. Any other result gives 403. `request` is the object that the handler was given. */
+  authorize(this: void, request: IncomingMessage | Request, access: StreamAccess): boolean | Promise<boolean>;
+  /** The part of the URL's path that precedes a stream's path, including Express's mount path. Defaults to `/`. */
+  readonly basePath?: string;
+  /** Other origins whose pages may use the streams, such as `https://app.example.com`. */
+  readonly origins?: readonly string[];
+  /** How long a live read stays silent before it gets a 204 or a keep-alive comment. Defaults to 15,000. */
+  readonly idleMs?: number;
+}
+
+/** The validated options. `basePath` ends with a slash. */
+export type Settings = Required<DurableStreamsOptions>;
+
+const NAMES = ["authorize", "basePath", "origins", "idleMs"];
+const IDLE_MS = 15_000;
+const IDLE_MS_MAX = 3_600_000;
+
+/** @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toSettings(options: DurableStreamsOptions): Settings {
+  if (typeof (options as DurableStreamsOptions | undefined)?.authorize !== "function")
+    throw invalid("durableStreams() needs the option authorize; to allow every request, pass () => true");
+  const unknown = Object.keys(options).find((name) => !NAMES.includes(name));
+  if (unknown !== undefined)
+    throw invalid(`durableStreams() has no option "${unknown}": it has ${NAMES.join(", ")}`);
+  const { authorize, basePath = "/", origins = [], idleMs = IDLE_MS } = options;
+  if (typeof basePath !== "string" || !basePath.startsWith("/") || /[^!-~]|[?#]/.test(basePath))
+    throw invalid(
+      `basePath is ${JSON.stringify(basePath)}: expected the start of a URL's path, as in /streams`,
+    );
+  if (!Array.isArray(origins)) throw invalid("origins must be an array");
+  for (const origin of origins as readonly string[]) {
+    if (!URL.canParse(origin) || new URL(origin).origin !== origin)
+      throw invalid(`${JSON.stringify(origin)} is not an origin: expected the form https://app.example.com`);
+  }
+  if (!Number.isInteger(idleMs) || idleMs < 1 || idleMs > IDLE_MS_MAX)
+    throw invalid(`idleMs is ${String(idleMs)}: expected a whole number from 1 to ${IDLE_MS_MAX}`);
+  return { authorize, basePath: basePath.replace(/\/?$/, "/"), origins: [...origins], idleMs };
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}

@@ -1,0 +1,138 @@
+// This file serves POST, which appends to a stream, closes it, or does both.
+import { HttpError, badRequest, unavailable } from "../errors.js";
+import type { Incoming, Reply, ReplyHeaders } from "../exchange.js";
+import { producerKey, streamSeqKey } from "../store/layout.js";
+import type { ProducerValue } from "../store/layout.js";
+import { retryConflicts } from "../store/paths.js";
+import type { Entry, Paths } from "../store/paths.js";
+import {
+  asksToClose,
+  contentTypeOf,
+  mediaType,
+  positionHeaders,
+  producerOf,
+  storedHeader,
+} from "./headers.js";
+import type { Producer } from "./headers.js";
+import { readBody, splitMessages } from "./messages.js";
+
+interface Append {
+  readonly path: string;
+  readonly body: Buffer;
+  /** This is null exactly if the body is empty. */
+  readonly contentType: string | null;
+  readonly closes: boolean;
+  readonly producer: Producer | null;
+  readonly streamSeq: string | null;
+}
+
+export class Appends {
+  readonly #paths: Paths;
+  /** The last request in line for each path and producer. */
+  readonly #turns = new Map<string, Promise<unknown>>();
+
+  constructor(paths: Paths) {
+    this.#paths = paths;
+  }
+
+  async append(path: string, request: Incoming): Promise<Reply> {
+    const [producer, closes] = [producerOf(request), asksToClose(request)];
+    const streamSeq = storedHeader(request, "stream-seq");
+    const body = await readBody(request, this.#paths.limits.bytes);
+    if (body.length === 0 && !closes) throw badRequest("an append needs a body, unless it closes the stream");
+    const contentType = body.length === 0 ? null : contentTypeOf(request);
+    if (body.length > 0 && contentType === null) throw badRequest("an append needs a content-type");
+    const append = { path, body, contentType, closes, producer, streamSeq };
+    if (producer === null) return retryConflicts(() => this.#attempt(append));
+    return this.#inTurn(`${path}\n${producer.id}`, async () => {
+      // During an outage, a producer's abandoned requests must not pile up in front of its retries.
+      if (request.signal.aborted) throw unavailable();
+      return retryConflicts(() => this.#attempt(append));
+    });
+  }
+
+  /** A producer pipelines its requests. If they ran concurrently, the later ones would look like gaps. */
+  #inTurn(line: string, work: () => Promise<Reply>): Promise<Reply> {
+    const turn = (this.#turns.get(line) ?? Promise.resolve()).then(work, work).finally(() => {
+      if (this.#turns.get(line) === turn) this.#turns.delete(line);
+    });
+    this.#turns.set(line, turn);
+    return turn;
+  }
+
+  /** Returns null if another request changed what this one has read. */
+  async #attempt(append: Append): Promise<Reply | null> {
+    const { closes, producer, streamSeq } = append;
+    const entry = await this.#paths.use(append.path);
+    const writes = stateWrites(entry.id, append);
+    const stored = await this.#paths.readState(entry, [...writes.keys()]);
+    if (stored === null) return null;
+
+    const known = producer === null ? undefined : stored.get(producerKey(entry.id, producer.id));
+    const last = known === undefined ? null : (JSON.parse(known.text()) as ProducerValue);
+    if (producer !== null && last !== null) {
+      if (producer.epoch < last.epoch) {
+        const headers = { "producer-epoch": String(last.epoch) };
+        throw new HttpError(403, "STALE_EPOCH", "the producer has moved on to a later epoch", headers);
+      }
+      if (producer.epoch === last.epoch && producer.seq <= last.seq) return this.#unchanged(entry, last);
+    }
+    if (entry.closed) {
+      const reply = await this.#unchanged(entry, null);
+      if (reply === null || append.contentType === null) return reply;
+      throw new HttpError(409, "STREAM_CLOSED", "the stream is closed", reply.headers);
+    }
+    const messages = this.#messagesOf(append, entry);
+    if (producer !== null) checkNextInLine(producer, last);
+    const lastSeq = stored.get(streamSeqKey(entry.id))?.text();
+    if (streamSeq !== null && lastSeq !== undefined && streamSeq <= lastSeq)
+      throw new HttpError(409, "STALE_STREAM_SEQ", "stream-seq must sort after the stream's last one");
+
+    const state = [...writes].map(([key, value]) => ({ key, value, old: stored.get(key) ?? null }));
+    const tail = await this.#paths.append(entry, { messages, closes }, state);
+    if (tail === null) return null;
+    const headers = { ...positionHeaders(entry.id, tail, closes), ...producerHeaders(producer) };
+    return { status: producer !== null && messages.length > 0 ? 200 : 204, headers, body: null };
+  }
+
+  #messagesOf({ body, contentType }: Append, entry: Entry): Uint8Array[] {
+    if (contentType === null) return [];
+    if (mediaType(contentType) !== mediaType(entry.contentType))
+      throw new HttpError(409, "WRONG_CONTENT_TYPE", `the stream's content type is ${entry.contentType}`);
+    const messages = splitMessages(body, contentType, this.#paths.limits.records);
+    if (messages.length === 0) throw badRequest("an empty array has no message to append");
+    return messages;
+  }
+
+  /** Answers a request whose effect the stream already has. */
+  async #unchanged(entry: Entry, producer: ProducerValue | null): Promise<Reply | null> {
+    const tail = await this.#paths.tail(entry);
+    if (tail === null) return null;
+    const headers = { ...positionHeaders(entry.id, tail, entry.closed), ...producerHeaders(producer) };
+    return { status: 204, headers, body: null };
+  }
+}
+
+/** Returns the state keys that the append would write, with their new values. */
+function stateWrites(id: string, { producer, streamSeq }: Append): Map<string, string> {
+  const writes = new Map<string, string>();
+  if (producer !== null) {
+    const value: ProducerValue = { epoch: producer.epoch, seq: producer.seq };
+    writes.set(producerKey(id, producer.id), JSON.stringify(value));
+  }
+  if (streamSeq !== null) writes.set(streamSeqKey(id), streamSeq);
+  return writes;
+}
+
+function checkNextInLine({ epoch, seq }: Producer, last: ProducerValue | null): void {
+  const expected = last?.epoch === epoch ? last.seq + 1 : 0;
+  if (seq === expected) return;
+  if (last !== null && epoch > last.epoch) throw badRequest("a new epoch must start at producer-seq 0");
+  const headers = { "producer-expected-seq": String(expected), "producer-received-seq": String(seq) };
+  throw new HttpError(409, "PRODUCER_GAP", `the producer's request ${expected} has not arrived`, headers);
+}
+
+function producerHeaders(producer: ProducerValue | null): ReplyHeaders {
+  if (producer === null) return {};
+  return { "producer-epoch": String(producer.epoch), "producer-seq": String(producer.seq) };
+}

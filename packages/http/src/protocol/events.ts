@@ -1,0 +1,124 @@
+// This file produces server-sent events. Each page becomes a `data` event and a `control` event with the next offset.
+import { warnIfUnexpected } from "../errors.js";
+import type { Reply } from "../exchange.js";
+import type { Page, Pages } from "../store/pages.js";
+import type { Entry, Paths } from "../store/paths.js";
+import { formatOffset, mediaType } from "./headers.js";
+import { isJson, joinMessages } from "./messages.js";
+
+/** The protocol asks servers to end a connection after about a minute. The reader is then authorized again. */
+const CONNECTION_MS = 60_000;
+/** Large events are written in slices, so that a slow link shows progress and is not mistaken for a stalled one. */
+const SLICE_BYTES = 64 * 1024;
+const HELD_BYTES_MAX = 4 * 1024 * 1024;
+const KEEP_ALIVE = Buffer.from(": keep-alive\n\n");
+
+export interface Sources {
+  readonly paths: Paths;
+  readonly pages: Pages;
+  readonly idleMs: number;
+}
+
+interface LiveRead {
+  readonly path: string;
+  readonly entry: Entry;
+  readonly first: Page;
+  readonly cursor: string | null;
+  readonly signal: AbortSignal;
+}
+
+/** Returns how long a live read may wait before it must renew the path's TTL or notice its expiry. */
+export function waitMsOf({ remainingMs, ttlSeconds }: Entry, idleMs: number): number {
+  return Math.min(idleMs, ttlSeconds === null ? remainingMs : (ttlSeconds * 1000) / 2);
+}
+
+export function eventReply(sources: Sources, read: LiveRead): Reply {
+  const headers = {
+    "content-type": "text/event-stream",
+    // Compressing middleware and nginx would otherwise hold events back in their buffers.
+    "cache-control": "private, no-cache, no-store, no-transform",
+    "x-accel-buffering": "no",
+    ...(isBinary(read.entry) ? { "stream-sse-data-encoding": "base64" } : {}),
+  };
+  return { status: 200, headers, body: events(sources, read) };
+}
+
+async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
+  /** This page ends within a character, so it waits for the next one. */
+  let held: Page | null = null;
+  let isFirst = true;
+  try {
+    for await (const fresh of livePages(sources, read)) {
+      const page: Page =
+        held === null ? fresh : { ...fresh, messages: [...held.messages, ...fresh.messages] };
+      // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
+      const mayWait: boolean = fresh.messages.length > 0 && !page.isFinal && sizeOf(page) < HELD_BYTES_MAX;
+      held = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
+      if (held !== null) continue;
+      const isNews = isFirst || page.messages.length > 0 || page.isFinal;
+      const bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
+      isFirst = false;
+      for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
+    }
+  } catch (error) {
+    // The status has been sent, so the response just ends. The reader reconnects at its offset and then gets the error.
+    warnIfUnexpected(error);
+  }
+}
+
+/** Yields the stream's pages until the connection should end. An empty page means that a wait has timed out. */
+async function* livePages(
+  { idleMs, pages, paths }: Sources,
+  { entry: original, first, path, signal }: LiveRead,
+): AsyncGenerator<Page, void, undefined> {
+  let [entry, page] = [original, first];
+  const endAtMs = performance.now() + CONNECTION_MS;
+  let checkAtMs = performance.now() + waitMsOf(entry, idleMs);
+  yield page;
+  while (!page.isFinal && !signal.aborted && !pages.isClosed && performance.now() < endAtMs) {
+    if (performance.now() >= checkAtMs) {
+      entry = await paths.use(path);
+      if (entry.id !== original.id) return;
+      checkAtMs = performance.now() + waitMsOf(entry, idleMs);
+    }
+    const waitMs = Math.ceil(Math.min(checkAtMs, endAtMs) - performance.now()) + 1;
+    page = await (page.isUpToDate
+      ? pages.wait(entry, page.next, Math.max(1, waitMs), signal)
+      : pages.read(entry, page.next));
+    yield page;
+  }
+}
+
+function sizeOf({ messages }: Page): number {
+  return messages.reduce((sum, { length }) => sum + length, 0);
+}
+
+function isBinary({ contentType }: Entry): boolean {
+  return !isJson(contentType) && !mediaType(contentType).startsWith("text/");
+}
+
+/** A writer that relays bytes may split a UTF-8 character between appends. A reader would see two broken halves. */
+function endsWithinCharacter(messages: readonly Uint8Array[]): boolean {
+  const tail = Buffer.concat(messages.slice(-3).map((message) => message.subarray(-3))).toString("latin1");
+  return /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/.test(tail);
+}
+
+function encodePage({ isFinal, isUpToDate, messages, next }: Page, { cursor, entry }: LiveRead): Buffer {
+  const offset = formatOffset(entry.id, next);
+  const control = {
+    streamNextOffset: offset,
+    ...(isFinal ? { streamClosed: true } : { streamCursor: cursor }),
+    ...(isUpToDate ? { upToDate: true } : {}),
+  };
+  // Latin-1 maps each byte to one character, so the text passes through without being decoded.
+  const payload = joinMessages(messages, entry.contentType).toString(isBinary(entry) ? "base64" : "latin1");
+  const data = messages.length === 0 ? "" : encodeEvent("data", payload, offset);
+  return Buffer.from(data + encodeEvent("control", JSON.stringify(control), offset), "latin1");
+}
+
+/** Every line of the payload gets a field name, so the payload cannot end the event or forge another one. */
+function encodeEvent(type: string, payload: string, id: string): string {
+  // A reader drops one space after the colon, so a line that starts with a space needs another.
+  const lines = payload.split(/\r\n|\r|\n/).map((line) => `data:${line.startsWith(" ") ? " " : ""}${line}\n`);
+  return `event: ${type}\n${lines.join("")}id: ${id}\n\n`;
+}

@@ -1,0 +1,102 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { warn } from "../errors.js";
+import { PATHS, RECORDS, parsePathValue, statePrefix, streamName } from "./layout.js";
+
+const ELECTION = "sweeper";
+/** One sweeper must keep up with all the handlers that create streams. */
+const CONCURRENT_REMOVALS = 32;
+/** The pause after a failure that may pass, and after one that needs an operator. */
+const RETRY_MS = { transient: 1_000, lasting: 60_000 };
+
+/**
+ * Deletes the records and state of expired and deleted paths, because a transaction cannot delete a stream.
+ *
+ * A stream is created together with its path's key, and a key never returns to an earlier id. A stream that no path
+ * names is therefore garbage for good, and even two sweepers at once are harmless. The election only saves work.
+ */
+export class Sweeper {
+  readonly #client: Client;
+  readonly #closing = new AbortController();
+  readonly #running: Promise<void>;
+
+  constructor(client: Client) {
+    this.#client = client;
+    this.#running = this.#run();
+  }
+
+  /** Resolves when the next handler can take over. */
+  close(): Promise<void> {
+    this.#closing.abort();
+    return this.#running;
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    while (!signal.aborted) {
+      let pauseMs = RETRY_MS.transient;
+      try {
+        await this.#lead();
+      } catch (error) {
+        const code = error instanceof RaftKvError ? error.code : null;
+        if (signal.aborted || code === "CLOSED") return;
+        const isTransient = error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
+        if (!isTransient && code !== "COMPACTED" && code !== "LEASE_NOT_FOUND") {
+          warn("deleted and expired streams are not being removed", error);
+          pauseMs = RETRY_MS.lasting;
+        }
+      }
+      await sleep(pauseMs, null, { signal, ref: false }).catch(() => null);
+    }
+  }
+
+  /** Campaigns, and then sweeps until the leadership or the handler ends. */
+  async #lead(): Promise<void> {
+    const election = this.#client.election(ELECTION);
+    const leadership = await election.campaign("", { signal: this.#closing.signal });
+    const leaving = new AbortController();
+    const signal = AbortSignal.any([leadership.signal, this.#closing.signal, leaving.signal]);
+    const garbage = this.#garbage(signal);
+    const work = async (): Promise<void> => {
+      for (let next = await garbage.next(); next.done !== true; next = await garbage.next())
+        await this.#remove(next.value, signal);
+    };
+    try {
+      await Promise.all(Array.from({ length: CONCURRENT_REMOVALS }, work));
+    } finally {
+      leaving.abort();
+      // If this fails, the lease expires instead.
+      await election.resign().catch(() => null);
+    }
+  }
+
+  /** Yields the ids of the streams that no path names: first the existing ones, and then each new one. */
+  async *#garbage(signal: AbortSignal): AsyncGenerator<string, void, undefined> {
+    // The watch starts at this earlier revision, because the listing misses a path that comes and goes while it runs.
+    const { revision } = await this.#client.getRange({ prefix: PATHS }, { limit: 1, signal });
+    // The streams are listed first. In the other order, a path created in between would lose its stream.
+    const unnamed = new Set<string>();
+    for await (const { name } of this.#client.streams({ prefix: RECORDS }, { signal }))
+      unnamed.add(name.slice(RECORDS.length));
+    for await (const kv of this.#client.range({ prefix: PATHS }, { signal }))
+      unnamed.delete(parsePathValue(kv).id);
+    yield* unnamed;
+
+    const changes = this.#client.watch(
+      { prefix: PATHS },
+      { fromRevision: revision + 1, previous: true, signal },
+    );
+    for await (const { kv, previous } of changes) {
+      if (previous === null) continue;
+      const { id } = parsePathValue(previous);
+      if (kv === null || parsePathValue(kv).id !== id) yield id;
+    }
+  }
+
+  /** The stream goes last, so that the next sweeper finds it again if this one stops halfway. */
+  async #remove(id: string, signal: AbortSignal): Promise<void> {
+    await this.#client.delete({ prefix: statePrefix(id) }, { signal });
+    await this.#client.stream(streamName(id)).delete({ signal });
+  }
+}

@@ -1,0 +1,66 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { warn } from "../errors.js";
+import type { Incoming, Responder } from "../exchange.js";
+
+/** Express and its body parsers add these fields. */
+interface NodeRequest extends IncomingMessage {
+  /** The target before Express removed the mount path from `url`. */
+  readonly originalUrl?: string;
+  readonly protocol?: string;
+  readonly body?: unknown;
+}
+
+/** Serves one request of node:http. It never rejects. */
+export async function serveNode(
+  responder: Responder,
+  request: NodeRequest,
+  response: ServerResponse,
+): Promise<void> {
+  const gone = new AbortController();
+  // The client may have left while earlier middleware ran.
+  if (response.destroyed) gone.abort();
+  response.once("close", () => gone.abort());
+  try {
+    const { body, headers, status } = await responder.respond(toIncoming(request, gone.signal));
+    // The rest of a rejected body is discarded. If the socket were closed instead, the client could miss the reply.
+    request.resume();
+    response.statusCode = status;
+    for (const [name, value] of Object.entries(headers)) {
+      if (name === "vary") response.appendHeader(name, value);
+      else response.setHeader(name, value);
+    }
+    if (body === null || body instanceof Uint8Array) {
+      response.end(body ?? undefined);
+      return;
+    }
+    response.flushHeaders();
+    for await (const chunk of body) {
+      if (response.write(chunk)) continue;
+      const stall = setTimeout(() => response.destroy(), responder.stallMs);
+      await once(response, "drain", { signal: gone.signal }).finally(() => clearTimeout(stall));
+    }
+    response.end();
+  } catch (error) {
+    if (!gone.signal.aborted) warn("a reply for a stream could not be sent", error);
+    response.destroy();
+  }
+}
+
+function toIncoming(request: NodeRequest, signal: AbortSignal): Incoming {
+  const header = (name: string): string | null => request.headers[name]?.toString() ?? null;
+  const scheme = request.protocol ?? ("encrypted" in request.socket ? "https" : "http");
+  return {
+    original: request,
+    method: request.method ?? "",
+    target: request.originalUrl ?? request.url ?? "",
+    origin: `${scheme}://${header("host") ?? header(":authority") ?? "localhost"}`,
+    signal,
+    header,
+    body() {
+      // A raw body parser has kept the bytes.
+      if (request.readableDidRead) return request.body instanceof Uint8Array ? [request.body] : null;
+      return request.readableEnded ? [] : request.iterator({ destroyOnReturn: false });
+    },
+  };
+}

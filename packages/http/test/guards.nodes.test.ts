@@ -1,0 +1,168 @@
+import { once } from "node:events";
+import { request as httpRequest } from "node:http";
+import type { IncomingMessage } from "node:http";
+import { buffer, text } from "node:stream/consumers";
+import { expect } from "chai";
+import { durableStreams } from "../dist/index.js";
+import type { DurableStreamsOptions, StreamAccess } from "../dist/index.js";
+import { APPEND_BYTES_MAX, Site, TEXT, failureOf, listen, oneNode } from "./support.js";
+
+/** Sends the target as it is, where `fetch` would normalize it. */
+async function raw(port: number, method: string, path: string, body = ""): Promise<string> {
+  const request = httpRequest({ host: "127.0.0.1", port, method, path, headers: TEXT }).end(body);
+  const [response] = (await once(request, "response")) as [IncomingMessage];
+  return `${response.statusCode} ${await text(response)}`.trim();
+}
+
+describe("the guards of streams over HTTP", () => {
+  const node = oneNode();
+
+  it("rejects options without authorize, and malformed ones", () => {
+    const authorize = () => true;
+    const wrong = [
+      { basepath: "/s" },
+      { basePath: "s" },
+      { origins: ["*"] },
+      { origins: ["null"] },
+      { idleMs: 0 },
+    ];
+    for (const options of [undefined, {}, ...wrong.map((fields) => ({ authorize, ...fields }))]) {
+      const make = () => durableStreams(node.client, options as DurableStreamsOptions);
+      expect(make).to.throw().with.property("code", "INVALID_ARGUMENT");
+    }
+  });
+
+  it("serves a request only if authorize returns true", async () => {
+    let verdict: unknown;
+    const site = new Site(node.client, { authorize: async () => verdict as boolean });
+    for (verdict of [false, undefined, "yes", new Error("denied")]) {
+      for (const method of ["GET", "HEAD", "PUT", "POST", "DELETE"])
+        expect(await site.status(method, "log")).to.equal(403);
+    }
+    verdict = true;
+    expect(await site.status("HEAD", "log")).to.equal(404);
+  });
+
+  it("shows authorize the path that it serves, and rejects ambiguous paths", async () => {
+    const seen: StreamAccess[] = [];
+    const { streams } = new Site(node.client, {
+      basePath: "/s",
+      authorize: (_, access) => seen.push(access) > 0,
+    });
+    const port = await listen(streams.node);
+    const ambiguous = [
+      "a/../b",
+      "a/%2e%2E/b",
+      "./a",
+      "a//b",
+      "a/",
+      "a%2Fb",
+      "a\\b",
+      "a%00",
+      "a%0d%0a",
+      "%ff",
+      "%",
+      "a#b",
+      "é",
+    ];
+    for (const path of ambiguous) expect(await raw(port, "PUT", `/s/${path}`), path).to.match(/^400/);
+    for (const target of ["/s", "/s/", "/sx/a", "//s/a"])
+      expect(await raw(port, "PUT", target)).to.match(/^404/);
+    expect(await raw(port, "PUT", `/s/${"x".repeat(1025)}`)).to.match(/^414/);
+    expect(await raw(port, "PUT", "/s/%61/%252e%20b?x=/..", "hi")).to.equal("201");
+    expect(await raw(port, "GET", "/s/a/%252e%20b")).to.equal("200 hi");
+    expect(seen).to.deep.equal([true, false].map((writes) => ({ path: "a/%2e b", writes })));
+  });
+
+  it("rejects malformed headers, and stores nothing", async () => {
+    const site = new Site(node.client);
+    for (const headers of [
+      { "content-type": "text/plain, text/html" },
+      { "stream-ttl": "99999999999" },
+      { "stream-expires-at": "2030-02-30T00:00:00Z" },
+      { "stream-expires-at": "2030-01-01" },
+    ])
+      expect(await failureOf(site.send("PUT", "log", headers))).to.equal("400 INVALID_ARGUMENT");
+    expect(await site.status("PUT", "log", { "content-encoding": "gzip" }, "x")).to.equal(415);
+    expect(await site.status("HEAD", "log")).to.equal(404);
+  });
+
+  it("marks every answer as private, unsniffable and sandboxed", async () => {
+    const site = new Site(node.client);
+    await site.send(
+      "PUT",
+      "page",
+      { "content-type": "text/html", "stream-closed": "true" },
+      "<script></script>",
+    );
+    for (const path of ["page", "page?offset=now", "page?offset=-1&live=sse", "missing"]) {
+      const { headers } = await site.send("GET", path);
+      expect(headers.get("cache-control")).to.match(/^private, no-/);
+      expect(headers.get("x-content-type-options")).to.equal("nosniff");
+      expect(headers.get("content-security-policy")).to.match(/^sandbox;/);
+    }
+  });
+
+  it("serves the pages of its own and of named origins, and no others", async () => {
+    const site = new Site(node.client, { origins: ["https://app.test"] });
+    await site.send("PUT", "log", TEXT);
+    const cases: [Record<string, string>, number, string | null][] = [
+      [{ origin: "http://localhost" }, 204, null],
+      [{ origin: "https://proxied.test", "sec-fetch-site": "same-origin" }, 204, null],
+      [{ origin: "https://app.test", "sec-fetch-site": "cross-site" }, 204, "https://app.test"],
+      [{ origin: "https://app.test.other.test" }, 403, null],
+      [{ origin: "http://localhost:81", "sec-fetch-site": "same-site" }, 403, null],
+      [{ origin: "null" }, 403, null],
+      [{ "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" }, 403, null],
+    ];
+    for (const [headers, status, allowed] of cases) {
+      const response = await site.send("POST", "log", { ...TEXT, ...headers }, "x");
+      const preflight = await site.send("OPTIONS", "log", headers);
+      const granted = [response, preflight].map((one) => one.headers.get("access-control-allow-origin"));
+      expect([response.status, ...granted], JSON.stringify(headers)).to.deep.equal([
+        status,
+        allowed,
+        allowed,
+      ]);
+    }
+    expect(await site.text("log")).to.equal("xxx");
+  });
+
+  it("works below a mount path and after a raw body parser, and names any other parser as the fault", async () => {
+    const { streams } = new Site(node.client, { basePath: "/s" });
+    const port = await listen((request, response) => {
+      // Express strips the mount path from `url`, and its parsers leave their result in `body`.
+      const mounted = Object.assign(request, { originalUrl: request.url, url: request.url?.slice(2) });
+      const parse = request.url?.endsWith("?raw") ? buffer : text;
+      void parse(request).then((body) => streams.node(Object.assign(mounted, { body }), response));
+    });
+    expect(await raw(port, "PUT", "/s/log")).to.equal("201");
+    expect(await raw(port, "POST", "/s/log?raw", "kept")).to.equal("204");
+    expect(await raw(port, "POST", "/s/log", "parsed")).to.match(/^500 .*BODY_CONSUMED.*express\.json/);
+    expect(await raw(port, "GET", "/s/log")).to.equal("200 kept");
+  });
+
+  it("answers 413 while a body is still being sent, and stores no part of an aborted body", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    let onRequest = (_request: IncomingMessage): void => {};
+    const port = await listen(
+      (request, response) => (site.streams.node(request, response), onRequest(request)),
+    );
+    const post = () =>
+      httpRequest({ host: "127.0.0.1", port, method: "POST", path: "/log", headers: TEXT }).on(
+        "error",
+        () => {},
+      );
+    const large = post();
+    large.write(Buffer.alloc(APPEND_BYTES_MAX + 1));
+    expect(((await once(large, "response")) as [IncomingMessage])[0].statusCode).to.equal(413);
+    const aborted = post();
+    await new Promise((resolve) => {
+      onRequest = (request) => (request.once("close", resolve), void aborted.destroy());
+      aborted.write("half");
+    });
+    await site.send("POST", "log", TEXT, "whole");
+    expect(await site.text("log")).to.equal("whole");
+  });
+});

@@ -1,0 +1,151 @@
+import { once } from "node:events";
+import type { ServerResponse } from "node:http";
+import { connect } from "node:net";
+import { expect } from "chai";
+import type { StreamReadOptions } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { CLOSE, Site, TEXT, altered, failureOf, listen, offsetOf, oneNode } from "./support.js";
+
+describe("reads of streams over HTTP", () => {
+  const node = oneNode();
+
+  it("answers 410 for an offset of an earlier stream at the path, or beyond the tail", async () => {
+    const site = new Site(node.client);
+    const old = offsetOf(await site.send("PUT", "log", TEXT));
+    await site.send("DELETE", "log");
+    const tail = offsetOf(await site.send("PUT", "log", TEXT, "new"));
+    for (const offset of [old, tail.replace(/2$/, "3")]) {
+      for (const live of ["", "&live=sse", "&live=long-poll"])
+        expect(await failureOf(site.send("GET", `log?offset=${offset}${live}`))).to.equal("410 OFFSET_GONE");
+    }
+    expect(await site.status("GET", `log?offset=${tail.replace(/2$/, "0")}`)).to.equal(400);
+  });
+
+  it("reads a long stream in pages, and reports the closure only on the last", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    for (const letter of "abcd") await site.send("POST", "log", TEXT, letter.repeat(512 * 1024));
+    const tail = offsetOf(await site.send("POST", "log", CLOSE));
+    const first = await site.send("GET", "log");
+    const last = await site.send("GET", `log?offset=${offsetOf(first)}`);
+    const summary = async (page: Response) => [
+      [...new Set(await page.text())].join(""),
+      page.headers.get("stream-up-to-date"),
+      page.headers.get("stream-closed"),
+    ];
+    expect(await summary(first)).to.deep.equal(["ab", null, null]);
+    expect(await summary(last)).to.deep.equal(["cd", "true", "true"]);
+    expect(offsetOf(last)).to.equal(tail);
+  });
+
+  it("changes the ETag when the stream is closed", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT, "x");
+    const cached = { "if-none-match": (await site.send("GET", "log")).headers.get("etag") ?? "" };
+    expect(await site.status("GET", "log", cached)).to.equal(304);
+    await site.send("POST", "log", CLOSE);
+    expect(await site.status("GET", "log", cached)).to.equal(200);
+  });
+
+  it("wakes the readers of another handler on close, through one follower, and hides the end mark", async () => {
+    let followers = 0;
+    const counting = altered(node.client, (real) => ({
+      stream(name: string) {
+        const stream = real.stream(name);
+        const read = stream.read.bind(stream);
+        return Object.assign(stream, {
+          read: (options: StreamReadOptions) => (
+            (followers += Number(options.follow === true)),
+            read(options)
+          ),
+        });
+      },
+    }));
+    const [writer, site] = [new Site(node.client), new Site(counting, { idleMs: 3_600_000 })];
+    await writer.send("PUT", "log", TEXT, "a");
+    const readers = await Promise.all([1, 2, 3].map(() => site.follow("log")));
+    const tail = offsetOf(await writer.send("POST", "log", TEXT, "b"));
+    const poll = site.send("GET", `log?live=long-poll&offset=${tail}`);
+    await until("the readers have both messages", () => readers.every(({ text }) => text === "ab"));
+    await writer.send("POST", "log", CLOSE);
+    await until("the readers end", () => readers.every(({ hasEnded }) => hasEnded));
+    for (const reader of readers) {
+      expect(reader.payloads("data")).to.deep.equal(["a", "b"]);
+      expect(reader.payloads("control").at(-1)).to.include(tail).and.include('"streamClosed":true');
+    }
+    expect([(await poll).status, (await poll).headers.get("stream-closed")]).to.deep.equal([204, "true"]);
+    expect(followers).to.equal(1);
+  });
+
+  it("keeps text intact in events: line breaks, leading spaces and split characters", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT, " a\r\revent: control\r\ndata:{}\n\n  b\0");
+    const reader = await site.follow("log");
+    for (const byte of Buffer.from("😀é")) await site.send("POST", "log", TEXT, Uint8Array.of(byte));
+    await site.send("POST", "log", CLOSE);
+    await until("the reader ends", () => reader.hasEnded);
+    expect(reader.text).to.equal(" a\n\nevent: control\ndata:{}\n\n  b\0😀é");
+    expect(reader.payloads("control")).to.not.include("{}");
+  });
+
+  it("resumes an EventSource at its last event's id", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT, "a");
+    const id = /^id: (.*)$/m.exec((await site.follow("log")).raw)?.[1] ?? "";
+    await site.send("POST", "log", TEXT, "b");
+    expect((await site.follow("log", "-1", { "last-event-id": id })).text).to.equal("b");
+  });
+
+  it("sends idle readers a comment or a 204, and ends them when the path is deleted", async () => {
+    const site = new Site(node.client, { idleMs: 250 });
+    await site.send("PUT", "log", TEXT);
+    const reader = await site.follow("log");
+    expect(await site.status("GET", "log?live=long-poll&offset=now")).to.equal(204);
+    await until("a comment arrives", () => reader.raw.includes("\n: keep-alive\n"));
+    await site.send("DELETE", "log");
+    await until("the reader ends", () => reader.hasEnded);
+  });
+
+  it("serves a reader that has fallen behind the shared window, without a gap", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    const slow = await site.send("GET", "log?live=sse&offset=-1");
+    const fast = await site.follow("log");
+    for (const letter of "abcde") await site.send("POST", "log", TEXT, letter.repeat(400_000));
+    await site.send("POST", "log", CLOSE);
+    await until("the fast reader ends", () => fast.hasEnded);
+    const letters = [...(await slow.text()).matchAll(/^data:([a-e]+)$/gm)].map(([, line]) => line).join("");
+    expect(letters.length).to.equal(2_000_000);
+    expect(letters === fast.text).to.equal(true);
+  });
+
+  it("cuts a reader that accepts no data", async () => {
+    const site = new Site(node.client, { idleMs: 10 });
+    await site.send("PUT", "log", TEXT, "x".repeat(200_000));
+    const { body } = await site.send("GET", "log?live=sse&offset=-1");
+    expect(String(await body?.getReader().closed.catch((error: unknown) => error))).to.include("stalled");
+
+    const responses: ServerResponse[] = [];
+    const port = await listen((request, response) => {
+      // A corked socket sends nothing, like one whose kernel buffer is full.
+      Object.assign(request.socket, { uncork: () => {} }).cork();
+      responses.push(response);
+      site.streams.node(request, response);
+    });
+    const socket = connect(port, "127.0.0.1").resume();
+    socket.write("GET /log?live=sse&offset=-1 HTTP/1.1\r\nhost: localhost\r\n\r\n");
+    await once(socket, "close");
+    expect(responses.map(({ writableEnded }) => writableEnded)).to.deep.equal([false]);
+  });
+
+  it("ends live reads on close(), and then answers 503", async () => {
+    const site = new Site(node.client, { idleMs: 3_600_000 });
+    await site.send("PUT", "log", TEXT);
+    const poll = site.status("GET", "log?live=long-poll&offset=-1");
+    const reader = await site.follow("log");
+    await site.streams.close();
+    await until("the reader ends", () => reader.hasEnded);
+    expect([await poll, await site.status("GET", "log")]).to.deep.equal([503, 503]);
+    expect(await node.client.count({ prefix: "http-streams/sweeper/" })).to.equal(0);
+  });
+});
