@@ -1,0 +1,44 @@
+import { log, option, runProgram, skipped } from "@raftkv/kit";
+import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import { findChromium, reloadInBrowser } from "./browser.js";
+import { conform } from "./conformance.js";
+import { followUnderFaults } from "./faults.js";
+import { installLibraries } from "./libraries.js";
+
+const PARTS = ["conformance", "faults", "browser"] as const;
+
+interface Settings {
+  readonly parts: readonly string[];
+  readonly messages: number;
+  readonly readers: number;
+}
+
+async function check({ messages, parts, readers }: Settings): Promise<boolean | number> {
+  const missing = await installLibraries();
+  if (missing !== null) return skipped(missing);
+  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
+  const results: boolean[] = [];
+  if (parts.includes("conformance")) results.push(await conform(nodes, 1), await conform(nodes, 3));
+  if (parts.includes("faults")) results.push(await followUnderFaults(nodes, messages, readers));
+  const chromium = parts.includes("browser") ? findChromium() : null;
+  if (chromium !== null) results.push(await reloadInBrowser(nodes, chromium));
+  const isKept = results.every(Boolean);
+  if (isKept && parts.includes("browser") && chromium === null)
+    return skipped("the part in a browser needs chromium");
+  log(isKept ? "kept" : "BROKEN");
+  return isKept;
+}
+
+process.exitCode = await runProgram({
+  name: "check durable-streams",
+  about: `Checks streams over HTTP against the protocol's own tools, which are installed with npm on the first run.
+conformance: the protocol's suite, without forks and subscriptions, on one handler and on three in turn.
+faults: the protocol's client writes and follows while leaders and handlers are killed.
+browser: Chromium reloads the page of examples/src/resumable-answer.ts in mid-answer.`,
+  options: {
+    parts: option.list("the parts to run", PARTS, PARTS),
+    messages: option.integer("messages that the producer writes", 100_000, 1_000, 10_000_000),
+    readers: option.integer("readers that follow the stream", 100, 1, 1_000),
+  },
+  run: check,
+});
