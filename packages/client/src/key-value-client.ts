@@ -90,7 +90,7 @@ export class KeyValueClient {
       return Promise.reject(error);
     }
     if (typeof by === "number") return this.#submit(call, NO_OPTIONS) as Promise<IncrementResult>;
-    if ("onlyIfExists" in by && by.onlyIfExists === true) return this.#incrementExisting(key, by);
+    if ("onlyIfExists" in by && by.onlyIfExists) return this.#incrementExisting(key, by);
     return this.#submit(call, by) as Promise<IncrementResult>;
   }
 

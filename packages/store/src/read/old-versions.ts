@@ -74,7 +74,12 @@ class SizeIndex {
 async function shareAt({ database, latest }: Source, from: number, last: number): Promise<number | null> {
   const range = { ...changesIn(from, last + 1), reverse: false, highWaterMarkBytes: BYTES_PER_SAMPLE };
   const iterator = database.iterator(range);
-  const changes = await iterator.nextv(CHANGES_PER_SAMPLE).finally(() => iterator.close());
+  let changes;
+  try {
+    changes = await iterator.nextv(CHANGES_PER_SAMPLE);
+  } finally {
+    await iterator.close();
+  }
   let pack: number | null = null;
   let [bytes, oldBytes] = [0, 0];
   for (const [recordKey, record] of changes) {

@@ -79,7 +79,7 @@ export class HistoryMonitor {
   measureBriefly(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, BRIEFLY_MS);
-      void this.#measureOnce().then(() => {
+      void this.#measureOnce().finally(() => {
         clearTimeout(timer);
         resolve();
       });

@@ -27,10 +27,13 @@ export class SimulatedLoad extends Load {
   }
 
   /** A client with its own timeout keeps the defaults, because its workload may rely on getting every answer. */
-  override client(options: Partial<ConnectOptions> = {}): Promise<Client> {
+  override client(
+    options: Partial<ConnectOptions> = {},
+    endpoints?: () => readonly string[],
+  ): Promise<Client> {
     const drawn = options.timeoutMs === undefined ? drawSettings(this.#random) : {};
     const only = this.#oneAddress === null ? {} : { endpoints: [this.#oneAddress] };
-    return super.client({ ...this.#cluster.login, ...drawn, ...options, ...only });
+    return super.client({ ...this.#cluster.login, ...drawn, ...options, ...only }, endpoints);
   }
 
   /** @throws {Error} a call has ended after its deadline. */

@@ -106,7 +106,8 @@ function batchesOf({ disk }: Machine): Batch[] {
   let number = 0;
   for (const path of disk.paths().sort()) {
     const file = disk.get(path);
-    if (!path.endsWith(".wal") || !(file instanceof File)) continue;
+    // A log that was moved aside is never read again.
+    if (!path.endsWith(".wal") || path.includes("/damaged-") || !(file instanceof File)) continue;
     for (let from = SEGMENT_HEADER_BYTES; file.read(header, from) === header.length;) {
       if (header.toString("latin1", 0, 4) !== BATCH.magic || header.readUInt32LE(BATCH.numberAt) <= number)
         break;
