@@ -11,12 +11,15 @@ export interface Candidate {
   readonly entry: string;
   readonly id: string;
   readonly revision: number;
+  /** The revision at which the entry was last written, or null if the job has returned and this is not known. */
+  readonly modRevision: number | null;
 }
 
 interface Change {
   readonly entry: string;
   readonly isFree: boolean;
   readonly revision: number;
+  readonly modRevision: number | null;
 }
 
 /**
@@ -68,16 +71,16 @@ export class Backlog {
   /** Applies the events of one revision. */
   apply(events: readonly WatchEvent<string>[]): void {
     const { claim, delay, due } = this.#context.layout;
-    const isFree = new Map<string, boolean>();
-    for (const { key, kind } of events) {
+    const changes = new Map<string, Change>();
+    for (const { key, kind, revision } of events) {
       const prefix = key.startsWith(due) ? due : key.startsWith(claim) ? claim : delay;
       if (!key.startsWith(prefix)) continue;
       const entry = key.slice(prefix.length);
       // A job is freed by the put of its entry or the deletion of what held it, unless the same revision also holds it.
-      isFree.set(entry, (prefix === due) === (kind === "put") && isFree.get(entry) !== false);
+      const isFree = (prefix === due) === (kind === "put") && changes.get(entry)?.isFree !== false;
+      changes.set(entry, { entry, isFree, revision, modRevision: prefix === due ? revision : null });
     }
-    const revision = events[0]?.revision ?? 0;
-    for (const [entry, free] of isFree) this.#change({ entry, isFree: free, revision });
+    for (const change of changes.values()) this.#change(change);
     if (this.#early === null && this.#free.length > WINDOW_ENTRIES_MAX)
       this.#cursor = (this.#free.splice(WINDOW_ENTRIES_MAX / 2)[0] as Candidate).entry;
   }
@@ -94,9 +97,9 @@ export class Backlog {
       const entries = page.entries.map(({ key }) => key.slice(layout.due.length));
       const held = await this.#readHeld(entries, options);
       const { revision } = page;
-      for (const entry of entries) {
-        const id = idOf(entry);
-        if (id !== null && !held.has(entry)) this.#free.push({ entry, id, revision });
+      for (const [at, entry] of entries.entries()) {
+        const [id, modRevision] = [idOf(entry), page.entries[at]?.modRevision ?? null];
+        if (id !== null && !held.has(entry)) this.#free.push({ entry, id, revision, modRevision });
       }
       this.#cursor = page.more ? `${entries.at(-1) ?? from}\0` : null;
       this.#lastPage = { from, revision };
@@ -120,7 +123,7 @@ export class Backlog {
   }
 
   #change(change: Change): void {
-    const { entry, isFree, revision } = change;
+    const { entry, isFree, modRevision, revision } = change;
     if (this.#cursor !== null && entry >= this.#cursor) {
       this.#early?.push(change);
       return;
@@ -129,7 +132,7 @@ export class Backlog {
     const at = this.#search((other) => other.entry < entry);
     const present = this.#free[at]?.entry === entry ? 1 : 0;
     const id = isFree ? idOf(entry) : null;
-    if (id !== null) this.#free.splice(at, present, { entry, id, revision });
+    if (id !== null) this.#free.splice(at, present, { entry, id, revision, modRevision });
     else if (present === 1) this.#free.splice(at, 1);
   }
 

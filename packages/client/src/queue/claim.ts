@@ -27,7 +27,7 @@ export class ClaimInDoubt extends Error {}
  */
 export async function claimJob(
   { batcher, layout, lease }: { readonly batcher: Batcher; readonly layout: Layout; readonly lease: number },
-  { entry, id, revision }: Candidate,
+  { entry, id, modRevision, revision }: Candidate,
   token: string,
 ): Promise<Claim | null> {
   const [dueKey, claimKey, jobKey] = [layout.due + entry, layout.claim + entry, layout.job + id];
@@ -35,12 +35,12 @@ export async function claimJob(
   let wasInDoubt = false;
   const build = (isInDoubt: boolean): Txn => {
     wasInDoubt ||= isInDoubt;
-    // Every claim changes the entry, so the second compare also stops a copy of this request that arrives late.
-    const isFree = [
-      compare(dueKey).version.greaterThan(0),
-      compare(dueKey).modRevision.lessThan(revision + 1),
-      compare(claimKey).version.equals(0),
-    ];
+    // Every claim changes the entry, so an unchanged entry has no claim, and a late copy of this request does nothing.
+    const written = compare(dueKey).modRevision;
+    const isFree =
+      modRevision === null
+        ? [written.greaterThan(0), written.lessThan(revision + 1)]
+        : [written.equals(modRevision)];
     const claim = txn()
       .if(...isFree)
       .then(get(jobKey), count, put(claimKey, token, { lease }));

@@ -5,10 +5,11 @@ import { compare, del, get, put } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { requestOptionsOf } from "../recipes/waiting-line.js";
+import { pause, requestOptionsOf } from "../recipes/waiting-line.js";
 import { waitWithin } from "../requests/wait-within.js";
 import { txn } from "../txn.js";
 import { decodeJson } from "../values/schema.js";
+import { isOutage } from "./batcher.js";
 import { found } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
 import { QUEUES_PREFIX, damagedJob, decodeDeath, decodeJob, dueText } from "./layout.js";
@@ -38,7 +39,22 @@ const PURGE_PAGE = 128;
 /** Refreshes the clock. Other callers share the request, so the options only limit this caller's wait. */
 export async function refreshWithin({ clock }: QueueContext, options: RequestOptions): Promise<void> {
   if (clock.isFresh) return;
-  await waitWithin(clock.refresh(), options, (ms) => `the cluster did not tell its time within ${ms} ms`);
+  let isWaiting = true;
+  const read = async (): Promise<void> => {
+    for (let tries = 0; isWaiting; tries += 1) {
+      try {
+        return await clock.refresh();
+      } catch (error) {
+        // The shared request has the client's timeout, and this caller may have allowed more time.
+        if (options.timeoutMs === undefined || !isOutage(error)) throw error;
+        await pause(tries, null);
+      }
+    }
+  };
+  const reading = read();
+  reading.catch(() => {});
+  const late = (ms: number): string => `the cluster did not tell its time within ${ms} ms`;
+  await waitWithin(reading, options, late).finally(() => (isWaiting = false));
 }
 
 /** Finds each name with one read, which skips the other keys of the queue before it. */
@@ -76,7 +92,7 @@ export async function countJobs(context: QueueContext, options: RequestOptions):
     { start: layout.claim + next, end: endOf(layout.claim) },
     { prefix: layout.dead },
   ];
-  const { revision } = await client.getRange({ prefix: layout.claim }, { ...options, limit: 1 });
+  const { revision } = await client.txn().then(get(layout.due)).commit(options);
   const counts = await Promise.all(ranges.map((range) => client.count(range, { ...options, revision })));
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
   const [due = 0, later = 0, held = 0, claimed = 0, claimedEarly = 0, dead = 0] = counts;

@@ -39,6 +39,7 @@ export class JobRun {
   readonly #stop = new AbortController();
   /** Whether the handler has returned and will not run again. */
   isEnding = false;
+  /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
 
   constructor(config: WorkerConfig, batcher: Batcher, claim: Claim, onEnding: () => void) {
@@ -164,12 +165,14 @@ export class JobRun {
       .if(compare(claimKey).modRevision.equals(revision), ...reads)
       .then(del(claimKey), del(layout.due + entry), ...writes);
     this.#isCommitting = true;
+    let isOver = false;
     try {
       const build = () => (reads.length === 0 ? end : end.else(get(claimKey)));
       const { results, succeeded } = await this.#batcher.commit({ build, keys });
-      return succeeded || found(results[0])?.modRevision !== revision;
+      isOver = succeeded || found(results[0])?.modRevision !== revision;
+      return isOver;
     } finally {
-      this.#isCommitting = false;
+      this.#isCommitting = isOver;
     }
   }
 }

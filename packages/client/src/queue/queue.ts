@@ -61,7 +61,9 @@ export class Queue<Input = unknown, Output = Input> {
     ADD_OPTIONS.check("add", options);
     const job = this.#check(data, options);
     const request = requestOptionsOf(options);
-    await refreshWithin(this.#context, request);
+    // A stale reading is good enough to order a job that has no delay.
+    if (job.delayMs > 0 || this.#context.clock.earliestMs === 0) await refreshWithin(this.#context, request);
+    else this.#refreshSoon();
     const { results } = await this.#context.client.txn().then(this.#operation(job)).commit(request);
     return { id: job.id, added: results[0]?.kind === "txn" && results[0].succeeded };
   }
@@ -74,8 +76,7 @@ export class Queue<Input = unknown, Output = Input> {
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
     JOB_OPTIONS.check("job", options);
     const operation = this.#operation(this.#check(data, options));
-    // The reading only helps to place later jobs, which are correct without it.
-    this.#context.clock.refresh().catch(() => {});
+    this.#refreshSoon();
     return operation;
   }
 
@@ -117,6 +118,12 @@ export class Queue<Input = unknown, Output = Input> {
         `purge() takes "dead" or "all", not ${JSON.stringify(which)}`,
       );
     return purgeJobs(this.#context, which, requestOptionsOf(options));
+  }
+
+  /** The reading only helps to place later jobs, which are correct without it. */
+  #refreshSoon(): void {
+    const { clock } = this.#context;
+    if (!clock.isFresh) clock.refresh().catch(() => {});
   }
 
   #check(data: Input, options: JobOptions): NewJob {
