@@ -21,6 +21,7 @@ import type { Trouble } from "./verdict/refusals.js";
 import { planFaults } from "./faults/schedule.js";
 import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";
+import { workerProcesses } from "./testbed/worker-process.js";
 import { WORKLOADS } from "./workloads/all.js";
 import type { Stage, Workload } from "./workloads/workload.js";
 
@@ -109,7 +110,7 @@ export async function record(
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
   try {
-    const stage: Stage = { load, random: random.fork(), pauseMs };
+    const stage: Stage = { load, random: random.fork(), pauseMs, startWorkerProcess: workerProcesses(load) };
     for (const workload of workloads) {
       const started = workload.start({ ...stage, random: random.fork() });
       await limit.wait(() => `${workload.name} to start`, started);

@@ -253,6 +253,27 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
     },
   },
   {
+    name: "jobs without claims",
+    about: "a job ends without the compare on its claim (C15)",
+    seed: 31,
+    run: {
+      kind: "jepsen",
+      patches: [
+        {
+          url: at("@raftkv/client", "queue/job-run.js"),
+          original: "compare(claimKey).modRevision.equals(revision), ...reads",
+          replacement: "...reads",
+        },
+      ],
+      workload: "queue",
+      nemesis: "kill,pause",
+      seconds: 30,
+      caughtBy: (verdict) =>
+        verdict.findings.find((text) => /has no claim|second live claim/.test(text)) ??
+        byCheck("queue")(verdict),
+    },
+  },
+  {
     name: "lock without fencing",
     about: "what the lock protects does not look at the token",
     seed: 18,

@@ -8,6 +8,7 @@ import { etcd } from "./etcd.js";
 import { increment } from "./increment.js";
 import { lease } from "./lease.js";
 import { lock } from "./lock.js";
+import { queue } from "./queue.js";
 import { register } from "./register.js";
 import { set } from "./set.js";
 import { stream } from "./stream.js";
@@ -29,4 +30,5 @@ export const WORKLOADS: readonly Workload[] = [
   etcd,
   deletion,
   calendar,
+  queue,
 ];

@@ -3,12 +3,18 @@ import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import type { Judgement } from "../../check/judge.js";
 import type { Load } from "../load.js";
+import type { WorkerPlan } from "./queue-worker.js";
 
 export interface Stage {
   readonly load: Load;
   readonly random: Random;
   /** A process's maximum pause between two operations. */
   readonly pauseMs: number;
+  /** Starts a process with a queue's worker, and returns a function that signals it. The simulator has none. */
+  readonly startWorkerProcess?: (
+    endpoints: readonly string[],
+    plan: WorkerPlan,
+  ) => (signal: NodeJS.Signals) => void;
 }
 
 /** A kind of load, together with the check of its history. */

@@ -28,6 +28,7 @@ const WITHOUT_HISTORY = [
   "consumer",
   "history",
   "retention",
+  "queue",
 ];
 /** With these settings, a member needs a snapshot after almost every fault. */
 const SHORT_LOG = {

@@ -6,6 +6,10 @@ import type { Patch } from "@raftkv/kit/sim";
  * be derived from the constant while its module loads.
  */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
+  ["client/src/queue/backlog.ts", "PAGE_ENTRIES", 1, 3],
+  ["client/src/queue/backlog.ts", "WINDOW_ENTRIES_MAX", 2, 6],
+  ["client/src/queue/clock.ts", "FRESH_MS", 1_000],
+  ["client/src/queue/clock.ts", "TRIM_EVERY", 2],
   ["fsm/src/apply/loading.ts", "COMPARE_PAGE_KEYS", 1, 4],
   ["fsm/src/apply/loading.ts", "LEASES_AT_ONCE", 1, 2],
   ["fsm/src/apply/selection.ts", "PAGE.limit", 2],

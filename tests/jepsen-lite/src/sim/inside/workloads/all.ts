@@ -13,6 +13,7 @@ import type { Workload } from "./workload.js";
 /** These workloads of jepsen-lite test retries, so they are given faults that cause retries. */
 const TUNING: Readonly<Record<string, Partial<Workload>>> = {
   counter: { faults: ["lost-replies"] },
+  queue: { faults: ["lost-replies", "client-link"] },
   // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.
   appender: {
     faults: ["disk-full", "partition", "lost-replies"],

@@ -3,6 +3,7 @@ import type { Mutant } from "@raftkv/kit";
 import { AUTO_MUTANTS } from "./auto.js";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
+import { QUEUE_MUTANTS } from "./queue.js";
 import { READ_MUTANTS } from "./reads.js";
 import { STATE_MUTANTS } from "./state.js";
 import { UPKEEP_MUTANTS } from "./upkeep.js";
@@ -11,6 +12,7 @@ import { USER_MUTANTS } from "./users.js";
 export const MUTANTS: readonly Mutant[] = [
   ...FORWARDING_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...QUEUE_MUTANTS,
   ...READ_MUTANTS,
   ...STATE_MUTANTS,
   ...USER_MUTANTS,

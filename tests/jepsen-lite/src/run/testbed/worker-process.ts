@@ -1,0 +1,19 @@
+import { fork } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import type { Load } from "../load.js";
+import type { Stage } from "../workloads/workload.js";
+
+const MAIN = fileURLToPath(new URL("worker-process-main.js", import.meta.url));
+
+/** Returns a function that starts a worker of the `queue` workload. A worker that exits by itself fails the run. */
+export function workerProcesses(load: Load): NonNullable<Stage["startWorkerProcess"]> {
+  return (endpoints, plan) => {
+    const child = fork(MAIN, [JSON.stringify({ endpoints, plan })], { execArgv: [] });
+    load.atClose(() => child.kill("SIGKILL"));
+    child.once("exit", (code) => {
+      if (code !== null)
+        load.alongside(() => Promise.reject(new Error(`a worker's process exited with ${code}`)));
+    });
+    return (signal) => void child.kill(signal);
+  };
+}

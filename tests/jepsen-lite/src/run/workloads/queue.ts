@@ -1,0 +1,198 @@
+import { setTimeout as pause } from "node:timers/promises";
+import { checkSet } from "@raftkv/checker";
+import type { SetOperation } from "@raftkv/checker";
+import { RaftKvError } from "@raftkv/client";
+import type { Client, Job, WatchEvent, Worker } from "@raftkv/client";
+import type { Random } from "@raftkv/kit";
+import { CLAIMS, EFFECTS, ENTRIES, QUEUE, TOTAL, startWorker } from "./queue-worker.js";
+import type { Orders, WorkerPlan } from "./queue-worker.js";
+import { judgement } from "./workload.js";
+import type { Stage, Workload } from "./workload.js";
+
+const NAME = "queue";
+const PRODUCERS = 2;
+const DRAIN_MS_MAX = 120_000;
+
+/**
+ * Treats each job as an element of a set. At the end, the members are the effects and the dead jobs, so a job that is
+ * lost, takes effect twice, or is both done and dead fails the check (C15).
+ */
+export const queue: Workload = {
+  name: NAME,
+  about: "jobs whose workers fail, die and stand still: each ends done or dead, and takes effect once",
+  async start(stage) {
+    const { load, random, startWorkerProcess } = stage;
+    const observer = await load.client();
+    load.alongside(() => observeClaims(stage, observer));
+    const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.5) };
+    for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared);
+    // A revocation ends a claim without warning, and so does a pause of the real driver's process.
+    const onRun = shared.mayRevoke ? () => () => {} : refuseOverlaps(stage);
+    for (let workers = random.between(1, 3); workers > 0; workers -= 1) replaceWorkers(stage, onRun);
+    if (startWorkerProcess !== undefined)
+      for (let at = 0; at < 2; at += 1) strikeWorkers(stage, startWorkerProcess);
+  },
+  async finish({ load }, client) {
+    // No new worker starts here, because it would find the jobs that the running ones have overlooked.
+    const deadlineMs = load.nowMs() + DRAIN_MS_MAX;
+    for (;;) {
+      const counts = await client.queue(QUEUE).counts().catch(unlessOfClient);
+      if (counts !== null && counts.waiting + counts.delayed + counts.active === 0) break;
+      if (load.nowMs() > deadlineMs) throw new Error(`the jobs do not end: ${JSON.stringify(counts)}`);
+      await pause(200);
+    }
+    await load.insist(NAME, load.newProcess(), { op: "members", key: NAME }, () => ended(client));
+    if (load.failure !== null) throw load.failure;
+  },
+  judge(history) {
+    const { adds, findings, ok, recovered } = checkSet(history as SetOperation[]);
+    const facts = `${adds} jobs added, and ${recovered} of unknown outcome`;
+    return judgement(history, ok, facts, findings, findings[0] === undefined ? [] : [findings[0].read]);
+  },
+};
+
+function unlessOfClient(error: unknown): null {
+  if (error instanceof RaftKvError) return null;
+  throw error;
+}
+
+async function ended(client: Client): Promise<{ values: number[] }> {
+  const values: number[] = [];
+  let shared = 0;
+  if ((await client.stream(EFFECTS).info()) !== null) {
+    for await (const record of client.stream(EFFECTS).read()) {
+      const [value, isShared] = record.text().split(" ");
+      values.push(Number(value));
+      if (isShared === "true") shared += 1;
+    }
+  }
+  const total = Number((await client.get(TOTAL))?.text() ?? 0);
+  if (total !== shared) throw new Error(`${shared} jobs have added 1 to a shared key, which is ${total}`);
+  for await (const { attempts, data, error, id } of client.queue(QUEUE).dead()) {
+    if (attempts !== attemptsOf(Number(id)))
+      throw new Error(`job ${id} died after ${attempts} attempts: ${error}`);
+    values.push((data as Orders).value);
+  }
+  return { values };
+}
+
+function attemptsOf(value: number): number {
+  return 2 + (value % 4);
+}
+
+function produce(
+  { load, pauseMs, random: all }: Stage,
+  client: Client,
+  shared: { next: number; mayRevoke: boolean },
+): void {
+  const random = all.fork();
+  const jobs = client.queue<Orders>(QUEUE);
+  const addOne = async (own: number): Promise<void> => {
+    const value = (shared.next += 1);
+    const data = {
+      value,
+      failures: random.pick([0, 0, 0, 1, 3]),
+      workMs: random.pick([0, 0, 0, 0, 20, 20, 100, 600]),
+      isShared: random.chance(0.15),
+      revokes: shared.mayRevoke && random.chance(0.04),
+    };
+    const delayMs = random.pick([0, 0, 50, 700]);
+    const options = {
+      id: String(value),
+      delayMs,
+      attempts: attemptsOf(value),
+      backoffMs: random.pick([0, 100]),
+    };
+    const add = random.pick<() => Promise<unknown>>([
+      () => jobs.add(data, options),
+      () => client.txn().then(jobs.job(data, options)).commit(),
+      () => client.stm((tx) => tx.enqueue(jobs.job(data, options))),
+    ]);
+    await load.ask(NAME, own, { op: "add", key: NAME, value }, async () => (await add(), {}));
+  };
+  const processes = Array.from({ length: 5 }, () => load.newProcess());
+  // Several jobs at once make the workers put several claims into one transaction.
+  load.loop(random, Math.max(200, 2 * pauseMs), async () => {
+    await Promise.all(processes.slice(0, random.pick([1, 1, 2, 5])).map(addOne));
+  });
+}
+
+function drawPlan(random: Random): WorkerPlan {
+  return { concurrency: random.pick([1, 4, 16]), ttlSeconds: random.pick([1, 3]) };
+}
+
+/** Keeps one worker running in this process, and replaces it from time to time. The last one outlives the load. */
+function replaceWorkers({ load, random: all }: Stage, onRun: (job: Job) => () => void): void {
+  const random = all.fork();
+  let current: { readonly client: Client; readonly worker: Worker } | null = null;
+  load.loop(random, 0, async () => {
+    const client = await load.client().catch(unlessOfClient);
+    if (client === null) return;
+    const old = current;
+    // Closing the client first is like a crash, because the worker can neither finish its jobs nor give up its lease.
+    if (old !== null && random.chance(0.5)) await old.client.close();
+    else if (old !== null) load.alongside(() => old.worker.close().then(() => old.client.close()));
+    current = { client, worker: startWorker(client, drawPlan(random), onRun) };
+    await pause(random.between(500, 12_000), undefined, { signal: load.signal }).catch(() => {});
+  });
+}
+
+/** Keeps one worker running in a process of its own, which is stopped beyond its lease, continued and killed. */
+function strikeWorkers({ load, random: all }: Stage, start: NonNullable<Stage["startWorkerProcess"]>): void {
+  const random = all.fork();
+  const wait = (ms: number) => pause(ms, undefined, { signal: load.signal }).catch(() => {});
+  load.loop(random, 0, async () => {
+    const plan = drawPlan(random);
+    const signal = start(load.endpoints, plan);
+    for (let stops = random.below(3); stops > 0; stops -= 1) {
+      await wait(random.between(1_500, 4_000));
+      signal("SIGSTOP");
+      await wait(plan.ttlSeconds * random.between(500, 2_000));
+      signal("SIGCONT");
+    }
+    await wait(random.between(2_000, 5_000));
+    signal("SIGKILL");
+  });
+}
+
+/** Fails the run if a handler starts while another one of that job runs and has not been told to stop. */
+function refuseOverlaps({ load }: Stage): (job: Job) => () => void {
+  const running = new Set<Job>();
+  return (job) => {
+    const other = [...running].find(({ id, signal }) => id === job.id && !signal.aborted);
+    if (other !== undefined && !job.signal.aborted) {
+      const error = new Error(`attempts ${other.attempt} and ${job.attempt} of job ${job.id} run at once`);
+      load.alongside(() => Promise.reject(error));
+    }
+    running.add(job);
+    return () => void running.delete(job);
+  };
+}
+
+/** Follows the stored claims: none may replace a live one, and no entry may end without its claim. */
+async function observeClaims({ load }: Stage, client: Client): Promise<void> {
+  while (!load.isEnding) {
+    const live = new Set<string>();
+    try {
+      const watch = client.watch({ start: CLAIMS, end: `${ENTRIES}~` }, { signal: load.signal });
+      for await (const events of watch.transactions()) checkClaims(events, live);
+    } catch (error) {
+      if (error !== load.signal.reason) unlessOfClient(error);
+      await pause(100);
+    }
+  }
+}
+
+function checkClaims(events: readonly WatchEvent<string>[], live: Set<string>): void {
+  const deleted = new Set(events.flatMap(({ key, kind }) => (kind === "delete" ? [key] : [])));
+  for (const { key, kv, revision } of events) {
+    const id = key.slice(key.lastIndexOf("/") + 1);
+    if (key.startsWith(ENTRIES) && kv === null && !deleted.has(CLAIMS + key.slice(ENTRIES.length)))
+      throw new Error(`revision ${revision} ends an attempt at job ${id} that has no claim`);
+    if (!key.startsWith(CLAIMS)) continue;
+    if (kv === null) live.delete(id);
+    else if (kv.version > 1 || live.has(id))
+      throw new Error(`revision ${revision} gives job ${id} a second live claim`);
+    else live.add(id);
+  }
+}
