@@ -1,6 +1,7 @@
 import type { Argv } from "yargs";
 import { NEMESES } from "./nemeses/all.js";
 import { hasHaproxy } from "./network/one-address.js";
+import { NOT_WITH_WIPE, wipe } from "./nemeses/wipe.js";
 import { WORKLOADS } from "./workloads/all.js";
 
 /** Churn is not a scheduled fault. It selects small limits that apply for the whole run. */
@@ -28,7 +29,8 @@ const UNITS = { s: 1_000, m: 60_000, h: 3_600_000 } as const;
 
 const KNOWN_WORKLOADS = WORKLOADS.map(({ name }) => name);
 const ALL_WORKLOADS = WORKLOADS.flatMap(({ isHeavy, name }) => (isHeavy === true ? [] : [name]));
-const ALL_NEMESES = [...NEMESES.map(({ name }) => name), CHURN];
+const KNOWN_NEMESES = [...NEMESES.map(({ name }) => name), CHURN];
+const ALL_NEMESES = KNOWN_NEMESES.filter((name) => name !== wipe.name);
 
 function parseTime(text: string): number {
   const [, number, unit] = /^(\d{1,6})(s|m|h)$/.exec(text) ?? [];
@@ -47,6 +49,14 @@ function parseNames(option: string, text: string, known: readonly string[], mayB
   throw new Error(
     `--${option} knows no "${wrong}"; there are ${known.join(", ")} and all${mayBeNone ? ", or none" : ""}`,
   );
+}
+
+function parseNemeses(text: string): string[] {
+  if (text === "all") return ALL_NEMESES;
+  const names = parseNames("nemesis", text, KNOWN_NEMESES, true);
+  const clash = names.find((name) => names.includes(wipe.name) && NOT_WITH_WIPE.includes(name));
+  if (clash === undefined) return names;
+  throw new Error(`--nemesis cannot have both ${wipe.name} and ${clash}, which needs nodes without --auto`);
 }
 
 function parseNumber(option: string, text: string, from: number, to: number): number {
@@ -110,7 +120,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
           values.workload === "all"
             ? ALL_WORKLOADS
             : parseNames("workload", values.workload, KNOWN_WORKLOADS, false),
-        nemeses: parseNames("nemesis", values.nemesis, ALL_NEMESES, true),
+        nemeses: parseNemeses(values.nemesis),
         nodes,
         oneAddress: values.oneAddress,
         seed:

@@ -5,6 +5,8 @@ import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
 
 const TIME_MS = 30_000;
+/** The shortest run has time for one or two wipes. */
+const WIPES_TIME_MS = 10_000;
 
 describe("a run against real processes", function () {
   this.timeout(600_000);
@@ -52,5 +54,24 @@ describe("a run against real processes", function () {
       verdict.operations,
       told,
     );
+  });
+
+  it("loses nothing while members are wiped under --auto, and ends with three voters (R30)", async () => {
+    const lines: string[] = [];
+    const { verdict } = await run(
+      {
+        timeMs: WIPES_TIME_MS,
+        workloads: ["register", "set"],
+        nemeses: ["wipe", "churn"],
+        seed: drawnSeed(),
+        nodes: 3,
+        pauseMs: 120,
+        floor: 0,
+        out,
+      },
+      (line) => lines.push(line),
+    );
+    assert.isTrue(verdict.ok, lines.join("\n"));
+    assert.isAbove(verdict.faults["wipe"] ?? 0, 0, lines.join("\n"));
   });
 });

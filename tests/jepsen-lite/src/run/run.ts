@@ -8,6 +8,7 @@ import { mountSmallFileSystem } from "../harness/small-file-system.js";
 import { corrupt, replace } from "./nemeses/corrupt.js";
 import { diskFull } from "./nemeses/disk-full.js";
 import { powerLoss } from "./nemeses/power-loss.js";
+import { wipe } from "./nemeses/wipe.js";
 import type { StruckFault } from "./faults/effects.js";
 import { playFaults } from "./faults/faults.js";
 import { nodeSettings } from "./testbed/knobs.js";
@@ -81,7 +82,11 @@ export async function record(
   const { nemeses, shim } = withPowerLoss(small.nemeses, dir, tell);
   const withChurn = nemeses.includes(CHURN);
   const withDamage = [corrupt, replace].some(({ name }) => nemeses.includes(name));
-  const settings = nodeSettings({ withChurn, withDamage, onSmallDisk: disk !== null }, settingsRandom);
+  const withWipes = nemeses.includes(wipe.name);
+  const settings = nodeSettings(
+    { withChurn, withDamage, withWipes, onSmallDisk: disk !== null },
+    settingsRandom,
+  );
   const planned = planFaults(nemeses, timeMs - afterMs, random.fork());
   tell(`seed ${seed}, ${nodes} nodes, ${planned.length} faults planned; everything is kept in ${dir}`);
   const originMs = performance.now();
@@ -92,6 +97,7 @@ export async function record(
     nodes,
     oneAddress: arguments_.oneAddress === true,
     shim,
+    auto: withWipes,
     env: { ...settings, ...env },
   });
   const cluster = await limit

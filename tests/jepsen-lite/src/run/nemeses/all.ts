@@ -9,6 +9,7 @@ import { powerLoss } from "./power-loss.js";
 import { kill, restart, stop } from "./processes.js";
 import { stall } from "./stall.js";
 import { transfer } from "./transfer.js";
+import { wipe } from "./wipe.js";
 
 export const NEMESES: readonly Nemesis[] = [
   kill,
@@ -26,4 +27,5 @@ export const NEMESES: readonly Nemesis[] = [
   stall,
   leases,
   clock,
+  wipe,
 ];

@@ -35,21 +35,26 @@ const SHORT_SEGMENTS = { RAFTKV_WAL_SEGMENT_BYTES: String(32 * KIB) };
 /** Unless a nemesis damages stores on purpose, damage is a bug, and healing must not hide it. */
 const NO_HEALING = { RAFTKV_MAX_HEALINGS: "0" };
 
+/** A run replaces a wiped member after a second instead of the default 30 s. */
+export const REPLACE_AFTER_MS = 1_000;
+
 export interface Wanted {
   readonly withChurn: boolean;
   readonly onSmallDisk: boolean;
   /** Whether a nemesis will damage logs and stores. */
   readonly withDamage: boolean;
+  readonly withWipes: boolean;
 }
 
 export function nodeSettings(
-  { onSmallDisk, withChurn, withDamage }: Wanted,
+  { onSmallDisk, withChurn, withDamage, withWipes }: Wanted,
   random: Random,
 ): Readonly<Record<string, string>> {
   return {
     ...CALM,
     ...(onSmallDisk ? SMALL_DISK : {}),
     ...(withDamage ? SHORT_SEGMENTS : NO_HEALING),
+    ...(withWipes ? { RAFTKV_REPLACE_AFTER_MS: String(REPLACE_AFTER_MS) } : {}),
     ...(withChurn ? churn(random) : {}),
   };
 }

@@ -1,6 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { httpGet, until } from "@raftkv/kit";
 import type { Testbed } from "./testbed.js";
 
 const CALL_MS = 5_000;
@@ -56,6 +56,26 @@ export class MemberChanges {
       await this.#cluster.switchOffRemoved();
       await this.#remove(name);
       await this.#add(name, null, false);
+    });
+  }
+
+  /** Waits, without any command, until all members vote and none of them has the server id `lost`. */
+  awaitVoters(lost: string | null): Promise<void> {
+    const { broken, names, processes } = this.#cluster;
+    const isWhole = async (): Promise<boolean> => {
+      if (broken.aborted) return true;
+      for (const member of names) {
+        const { body, ok } = await httpGet(processes.endpoint(member), "/voting");
+        if (!ok) throw new Error(`${member} does not vote: ${body.trim()}`);
+        const { members } = await processes.status(member);
+        if (members.length !== names.length || members.some(({ serverId }) => serverId === lost))
+          throw new Error(`${member} lists the members ${JSON.stringify(members)}`);
+      }
+      return true;
+    };
+    return this.#begin(async () => {
+      this.#step = "all members vote";
+      await until(this.#step, isWhole, { limitMs: STEP_MS_MAX, everyMs: AGAIN_MS });
     });
   }
 

@@ -19,6 +19,8 @@ export interface TestbedOptions {
   readonly env: NodeJS.ProcessEnv;
   /** Whether `endpoints` has only the address of haproxy. */
   readonly oneAddress?: boolean;
+  /** Whether the nodes run with `--auto`. */
+  readonly auto?: boolean;
   /** The compiled power-loss shim, or null for ordinary disks. */
   readonly shim: string | null;
   /** The file system for the data directories, or null to keep them in `dir`. The caller unmounts it. */
@@ -68,7 +70,7 @@ export class Testbed {
   }
 
   static async start(options: TestbedOptions): Promise<Testbed> {
-    const { dir, disk, env, nodes } = options;
+    const { auto = false, dir, disk, env, nodes } = options;
     const later: { cluster: Testbed | null } = { cluster: null };
     const its = (): Testbed => {
       if (later.cluster === null) throw new Error("the network comes before the nodes");
@@ -78,6 +80,7 @@ export class Testbed {
     const processes = await planCluster({
       ...AS_DEPLOYED,
       nodes,
+      auto,
       dir: disk === null ? dir : join(disk.path, "nodes"),
       env,
       envOf: (name) => ({ ...its().#disks.get(name)?.env(), ...its().clocks.env(name, env["NODE_OPTIONS"]) }),
@@ -172,6 +175,15 @@ export class Testbed {
     this.#lostDisk = `${directory}.replaced`;
     renameSync(directory, this.#lostDisk);
     this.#disks.get(name)?.remove();
+  }
+
+  /** Kills the node, and starts it again with the same settings and an empty disk. */
+  async wipe(name: string): Promise<void> {
+    await this.kill([name]);
+    this.loseDisk(name);
+    await this.#place(name, null);
+    this.#without.delete(name);
+    this.start(name);
   }
 
   /** Gives a new node an address and an empty directory. It inherits the current network faults of `beside`. */
