@@ -8,6 +8,7 @@ import { parse } from "yaml";
 import { ERRORS } from "@raftkv/protocol";
 import { EXIT } from "../../dist/base/errors.js";
 import { createMetrics } from "../../dist/metrics/metrics.js";
+import { KNOBS } from "../../dist/settings/knobs/knobs.js";
 import { idleSource } from "../support/idle-metrics.js";
 
 const CONTRIB = new URL("../../../../contrib/", import.meta.url);
@@ -25,11 +26,13 @@ describe("contrib/docker", () => {
           readonly environment: Record<string, string>;
           readonly ports: string[];
           readonly restart: string;
+          readonly build?: object;
         }
       >
     >;
   }
-  const { services } = parse(contrib("docker/compose.yaml"), { merge: true }) as Compose;
+  const compose = parse(contrib("docker/compose.yaml"), { merge: true }) as Compose;
+  const { client, ...services } = compose.services;
   const image = Object.fromEntries(
     [...contrib("docker/Dockerfile").matchAll(/^ENV (\w+)=(\S+)$/gm)].map(([, name = "", value = ""]) => [
       name,
@@ -38,21 +41,26 @@ describe("contrib/docker", () => {
   );
 
   it("sets variables that a node has, and what they say together is a cluster of three", () => {
-    const known = new Set(Object.keys(SETTINGS).map(environmentNameOf));
+    const known = new Set(Object.keys({ ...SETTINGS, ...KNOBS }).map(environmentNameOf));
     const nodes = Object.entries(services).map(([name, { environment, ports }]) => {
       const variables = { ...image, ...environment };
       expect(Object.keys(variables).filter((variable) => !known.has(variable))).to.deep.equal([]);
       const options = parseNodeOptions({}, variables);
-      expect(options).to.include({ name, start: "init", dataDir: "/var/lib/raftkv" });
-      // Clients outside are told what is published, peers what this network calls the container.
-      expect(ports).to.deep.equal([
-        `${formatHostPort(options.advertiseClient)}:${options.listenClient.port}`,
-      ]);
+      expect(options).to.include({ name, auto: true, dataDir: "/var/lib/raftkv" });
+      // Nothing is encrypted, so only the host itself may reach the published port.
+      expect(ports.join()).to.match(new RegExp(`^127\\.0\\.0\\.1:\\d+:${options.listenClient.port}$`));
+      expect(options.advertiseClient.host).to.equal(name);
       expect(options.advertisePeer.host).to.equal(name);
       return options;
     });
     expect(nodes.map(({ name }) => name)).to.deep.equal(nodes[0]?.initialCluster.map(({ name }) => name));
     expect(nodes).to.have.length(3);
+    const advertised = nodes.map(({ advertiseClient }) => formatHostPort(advertiseClient));
+    expect(client?.environment["RAFTKV_ENDPOINTS"]).to.equal(advertised.join());
+  });
+
+  it("builds its image once", () => {
+    expect(Object.values(compose.services).filter(({ build }) => build !== undefined)).to.have.length(1);
   });
 
   it("has its nodes come back when the machine was rebooted, for which they were stopped cleanly", () => {
