@@ -1,0 +1,28 @@
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { RAFTKV } from "@raftkv/kit/cluster";
+import type { Kubelet } from "./kubelet.js";
+import { ROOT } from "./manifests.js";
+
+const CREATE_SECRET = /create secret generic (\S+) --from-file=(\S+)\/\{(\S+)\}\.pem/g;
+
+export interface ClientTls {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+/** Runs the manual's `raftkv setup` in `directory`, and creates the Secrets that the manual makes from its output. */
+export function createSecrets(kubelet: Kubelet, directory: string): ClientTls {
+  const manual = readFileSync(join(ROOT, "docs/kubernetes.md"), "utf8").replaceAll("\\\n", "");
+  const words = /^raftkv (setup .*)$/m.exec(manual)?.[1]?.split(/ +/) ?? [];
+  execFileSync(process.execPath, [RAFTKV, ...words], { cwd: directory });
+  for (const [, name = "", folder = "", stems = ""] of manual.matchAll(CREATE_SECRET)) {
+    const files = stems.split(",").map((stem) => `${stem}.pem`);
+    const entries = files.map((file) => [file, readFileSync(join(directory, folder, file), "utf8")] as const);
+    kubelet.secrets.set(name, Object.fromEntries(entries));
+  }
+  const client = kubelet.secrets.get("raftkv-client") ?? {};
+  return { ca: client["ca.pem"] ?? "", cert: client["cert.pem"] ?? "", key: client["key.pem"] ?? "" };
+}
