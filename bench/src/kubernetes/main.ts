@@ -9,7 +9,7 @@ import { addressesOf, withFolder, withSide } from "../running.js";
 import { raftkvByCommand, THIS_BUILD } from "../sides/raftkv.js";
 import { ApiServer, missingApiServer } from "./api-server.js";
 import { checkAcceptance } from "./contrib/acceptance.js";
-import { IN_NAMESPACES, missingSandbox } from "./contrib/sandbox.js";
+import { OWN_NAMESPACES, missingSandbox } from "./contrib/sandbox.js";
 import { runScenario } from "./scenario.js";
 
 const PARTS = ["store", "manifests", "pods"];
@@ -58,8 +58,8 @@ async function runPods(signal: AbortSignal): Promise<void> {
   if (missing !== null) return void process.stdout.write(`SKIPPED: the pods, because ${missing}\n`);
   process.stdout.write("Starting the pods in namespaces of their own\n");
   await withFolder(tmpdir(), async (directory) => {
-    const [program = "", ...args] = [...IN_NAMESPACES, process.execPath, SANDBOX_MAIN, directory];
-    const child = spawn(program, args, { stdio: "inherit", signal, killSignal: "SIGKILL" });
+    const args = [...OWN_NAMESPACES, process.execPath, SANDBOX_MAIN, directory];
+    const child = spawn("unshare", args, { stdio: "inherit", signal, killSignal: "SIGKILL" });
     const [code] = (await once(child, "close")) as [number | null];
     if (code !== 0) throw new Error("the pods did not behave as the manual says");
   });

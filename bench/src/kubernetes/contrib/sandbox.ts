@@ -1,20 +1,13 @@
-// A stand-in for a container engine, made of Linux namespaces. It must run inside `IN_NAMESPACES`. That command has no
-// route to the host's networks, and all of its mounts, links and processes vanish when it ends.
+// A stand-in for a container engine, made of Linux namespaces. It must run under `unshare` with `OWN_NAMESPACES`,
+// where no route leads to the host's networks, and all mounts, links and processes vanish at the end.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, contribText } from "./manifests.js";
 
-export const IN_NAMESPACES = [
-  "unshare",
-  "--net",
-  "--mount",
-  "--pid",
-  "--fork",
-  "--kill-child",
-  "--mount-proc",
-];
+/** The options of `unshare`. */
+export const OWN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
 /** These addresses are reserved for documentation (RFC 5737). The first one belongs to this process. */
 const SUBNET = "192.0.2";
@@ -55,8 +48,8 @@ const IMAGE = {
 export function missingSandbox(): string | null {
   if (process.platform !== "linux" || process.getuid?.() !== 0) return "it needs root on Linux";
   const trial = "ip link add name hub type bridge; ip link add name one type veth; nsenter -V; setpriv -V";
-  const [program = "", ...args] = IN_NAMESPACES;
-  const { error, status, stderr } = spawnSync(program, [...args, "sh", "-ec", trial], { encoding: "utf8" });
+  const args = [...OWN_NAMESPACES, "sh", "-ec", trial];
+  const { error, status, stderr } = spawnSync("unshare", args, { encoding: "utf8" });
   if (status === 0) return null;
   return `it needs namespaces, iproute2 and util-linux: ${error?.message ?? stderr.trim()}`;
 }
@@ -143,6 +136,9 @@ export class Sandbox {
     const image = join(this.directory, "image");
     for (const { target } of mounts) mkdirSync(join(image, target), { recursive: true });
     const variables = { PATH: "/opt/bin:/usr/bin:/bin", HOME: "/home/node", ...IMAGE.env, ...env };
+    const assignments = Object.entries(variables).map((pair) => pair.join("="));
+    const ids = [`--reuid=${user.uid}`, `--regid=${user.gid}`, `--groups=${user.extraGid}`];
+    const asUser = ["setpriv", "--no-new-privs", "--bounding-set=-all", ...ids];
     const steps = [
       ["mount", "--rbind", image, image],
       ["mount", "-o", "remount,bind,ro", image],
@@ -150,13 +146,7 @@ export class Sandbox {
       ...mounts.map(({ readOnly, source, target }) =>
         ["mount", "--bind", "-o", readOnly ? "ro" : "rw"].concat(source, join(image, target)),
       ),
-      [
-        ...["exec", "chroot", image, "setpriv", "--no-new-privs", "--bounding-set=-all"],
-        ...[`--reuid=${user.uid}`, `--regid=${user.gid}`, `--groups=${user.extraGid}`, "env", "-i"],
-        ...Object.entries(variables).map((pair) => pair.join("=")),
-        ...entryPoint,
-        ...args,
-      ],
+      ["exec", "chroot", image, ...asUser, "env", "-i", ...assignments, ...entryPoint, ...args],
     ];
     const script = steps.map((words) => words.map(quoted).join(" ")).join("\n");
     const child = spawn(
