@@ -28,6 +28,7 @@ export const PROGRAMS = {
     members: [1, "no request fails while the cluster grows and shrinks", jepsen("members/members-main")],
     rolling: [1, "no request fails during a rolling restart", jepsen("members/rolling-main")],
     embed: [3, "a service with embedded nodes survives faults, and leaves no process behind", jepsen("embed/main")],
+    adapters: [2, "rate limits, sessions, schedules and Keyv work under the real libraries", jepsen("adapters/main")],
     snapshot: [10, "a follower catches up from a snapshot without slowing the others", jepsen("snapshot/main")],
     memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", jepsen("memory/main")],
     steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", jepsen("memory/steady-main")],

@@ -104,6 +104,7 @@ describe("the root's package.json", () => {
     });
     expect(root.exports).to.deep.equal({
       ".": entry("@raftkv/client", "."),
+      "./adapters": entry("@raftkv/client", "./adapters"),
       "./embed": server("embed"),
       "./http": entry("@raftkv/http", "."),
       "./node": server("node"),

@@ -55,10 +55,12 @@ async function compileAndTest(shell, names, client) {
 
 /** The project must have `raftkv` installed. */
 export function tryTypes(shell) {
-  cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true });
+  // The order service needs Express and other libraries, which the project does not have.
+  const filter = (path) => !path.endsWith("order-service.ts");
+  cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true, filter });
   return compileAndTest(
     shell,
-    ["raftkv", "raftkv/embed", "raftkv/http", "raftkv/node", "raftkv/testing"],
+    ["raftkv", "raftkv/adapters", "raftkv/embed", "raftkv/http", "raftkv/node", "raftkv/testing"],
     "raftkv",
   );
 }

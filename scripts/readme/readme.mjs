@@ -17,7 +17,7 @@ const BLOCKS = {
 /** `kv get` prints no trailing newline unless its output is a terminal. */
 const HELLO = /^hello/m;
 const LOAD_ENTRY_POINTS =
-  'import "raftkv"; import "raftkv/embed"; import "raftkv/http"; import "raftkv/node"; import "raftkv/testing";';
+  'import "raftkv"; import "raftkv/adapters"; import "raftkv/embed"; import "raftkv/http"; import "raftkv/node"; import "raftkv/testing";';
 
 /** Returns both pages as one text. */
 export function readPages() {

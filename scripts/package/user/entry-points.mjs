@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "raftkv";
+import { keyvStore } from "raftkv/adapters";
 import { embedNode } from "raftkv/embed";
 import { durableStreams } from "raftkv/http";
 import { parseNodeOptions } from "raftkv/node";
@@ -10,6 +11,7 @@ import { freePorts, startTestCluster } from "raftkv/testing";
 
 const require = createRequire(import.meta.url);
 assert.equal(require("raftkv").connect, connect);
+assert.equal(require("raftkv/adapters").keyvStore, keyvStore);
 assert.equal(require("raftkv/embed").embedNode, embedNode);
 assert.equal(require("raftkv/http").durableStreams, durableStreams);
 assert.equal(require("raftkv/node").parseNodeOptions, parseNodeOptions);

@@ -1,0 +1,127 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { Client } from "../client.js";
+import { compare, increment } from "../operations.js";
+import { checkArguments, digest, toTtlSeconds } from "./common.js";
+import type { AdapterOptions } from "./common.js";
+
+/** A counter outlives its window by this time, so that a copy with a late clock does not count from zero again. */
+const CLOCK_MARGIN_MS = 60_000;
+/** The counter of a blocked caller is read this often, because another copy may have reset it. */
+const RECHECK_MS = 1_000;
+const BLOCKED_MAX = 10_000;
+
+/** The options of express-rate-limit that affect the store. */
+interface Limiter {
+  readonly windowMs: number;
+  readonly limit: unknown;
+  readonly skipFailedRequests?: boolean;
+  readonly skipSuccessfulRequests?: boolean;
+}
+
+interface Hits {
+  totalHits: number;
+  resetTime: Date;
+}
+
+/** A caller who is over the limit in the current window. */
+interface Blocked {
+  totalHits: number;
+  checkedAtMs: number;
+  isStillOver: Promise<boolean>;
+}
+
+/** Creates a store for one limiter of express-rate-limit. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function rateLimitStore(client: Client, options: AdapterOptions): RateLimitStore {
+  return new RateLimitStore(client, checkArguments("rateLimitStore", client, options));
+}
+
+/** express-rate-limit's `Store`. Windows are numbered from 1970, so all copies agree on them without a request. */
+export class RateLimitStore {
+  readonly prefix: string;
+  readonly #client: Client;
+  readonly #blocked = new Map<string, Blocked>();
+  #windowMs = NaN;
+  /** Callers with more hits than this are refused from memory. */
+  #blockAbove = Infinity;
+  /** The window of this copy's latest hit. */
+  #window = NaN;
+
+  /** Use `rateLimitStore`. */
+  constructor(client: Client, prefix: string) {
+    this.#client = client;
+    this.prefix = prefix;
+  }
+
+  init({ limit, skipFailedRequests, skipSuccessfulRequests, windowMs }: Limiter): void {
+    this.#windowMs = windowMs;
+    // A caller can get back under the limit if hits are taken back, or if a function computes the limit.
+    const isFinal = typeof limit === "number" && !skipFailedRequests && !skipSuccessfulRequests;
+    // With a limit of 0, the limiter's handler gets every request and needs the true count.
+    this.#blockAbove = isFinal && limit > 0 ? limit : Infinity;
+  }
+
+  async increment(caller: string): Promise<Hits> {
+    const { key, resetTime, window } = this.#counterOf(caller);
+    if (window !== this.#window) this.#blocked.clear();
+    this.#window = window;
+    const blocked = this.#blocked.get(key);
+    if (blocked !== undefined) {
+      if (await this.#isStillOver(key, blocked)) return { totalHits: (blocked.totalHits += 1), resetTime };
+      this.#blocked.delete(key);
+    }
+    const ttlSeconds = toTtlSeconds(resetTime.getTime() - Date.now() + CLOCK_MARGIN_MS);
+    const { value: totalHits } = await this.#client.increment(key, { ttlSeconds });
+    if (totalHits > this.#blockAbove) this.#block(key, totalHits);
+    return { totalHits, resetTime };
+  }
+
+  /** express-rate-limit calls this method only before the `resetTime` of the hit that it takes back. */
+  async decrement(caller: string): Promise<void> {
+    const { key, window } = this.#counterOf(caller);
+    // The window may have ended since the library looked at the clock.
+    if (window !== this.#window) return;
+    this.#blocked.delete(key);
+    // The compare also fails for a missing key, so a counter that was reset neither returns nor becomes negative.
+    await this.#client.txn().if(compare(key).value.notEquals("0")).then(increment(key, -1)).commit();
+  }
+
+  async get(caller: string): Promise<Hits | undefined> {
+    const { key, resetTime } = this.#counterOf(caller);
+    const kv = await this.#client.get(key);
+    return kv === null ? undefined : { totalHits: Number(kv.text()), resetTime };
+  }
+
+  /** Deletes the caller's counters of all windows, because another copy's clock may be in another window. */
+  async resetKey(caller: string): Promise<void> {
+    const { key, prefix } = this.#counterOf(caller);
+    await this.#client.delete({ prefix });
+    this.#blocked.delete(key);
+  }
+
+  #counterOf(caller: unknown): { prefix: string; key: string; window: number; resetTime: Date } {
+    const windowMs = this.#windowMs;
+    if (!(windowMs > 0 && windowMs < Infinity))
+      throw new RaftKvError("INVALID_ARGUMENT", "pass the store to rateLimit(), with a windowMs above 0");
+    const window = Math.floor(Date.now() / windowMs);
+    const prefix = `${this.prefix}${digest(String(caller))}/${windowMs}/`;
+    return { prefix, key: prefix + window, window, resetTime: new Date((window + 1) * windowMs) };
+  }
+
+  #block(key: string, totalHits: number): void {
+    this.#blocked.set(key, { totalHits, checkedAtMs: performance.now(), isStillOver: Promise.resolve(true) });
+    // A forgotten caller is still refused, at the cost of one more write.
+    if (this.#blocked.size > BLOCKED_MAX) this.#blocked.delete(this.#blocked.keys().next().value as string);
+  }
+
+  /** Concurrent requests share one read. If the read fails, the caller stays blocked. */
+  #isStillOver(key: string, blocked: Blocked): Promise<boolean> {
+    if (performance.now() - blocked.checkedAtMs >= RECHECK_MS) {
+      blocked.checkedAtMs = performance.now();
+      blocked.isStillOver = this.#client.get(key, { timeoutMs: RECHECK_MS }).then(
+        (kv) => Number(kv?.text() ?? 0) > this.#blockAbove,
+        () => true,
+      );
+    }
+    return blocked.isStillOver;
+  }
+}

@@ -1,0 +1,196 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { Client } from "../client.js";
+import type { KeyValue } from "../key-value.js";
+import { compare, get, put, touch } from "../operations.js";
+import { OptionNames } from "../options/option-names.js";
+import { toTtlMs } from "../options/options.js";
+import { decodeJson, encodeJson } from "../values/schema.js";
+import { checkArguments, digest, toTtlSeconds } from "./common.js";
+import type { AdapterOptions } from "./common.js";
+
+export interface SessionStoreOptions<Base extends object = object> extends AdapterOptions {
+  /** The module express-session. The store extends its `Store` class, which builds the library's session objects. */
+  readonly session: { readonly Store: abstract new () => Base };
+  /** How long an unused session lasts if its cookie has no `maxAge`. Defaults to one day. */
+  readonly ttlSeconds?: number;
+}
+
+interface SessionData {
+  readonly cookie: { readonly originalMaxAge?: number | null; expires?: Date | string | null | undefined };
+}
+
+type Done = (error?: unknown) => void;
+
+/** The methods that the store adds to express-session's `Store`. */
+export interface SessionStore {
+  get<Data>(id: string, callback: (error: unknown, session?: Data | null) => void): void;
+  set(id: string, session: SessionData, callback?: Done): void;
+  touch(id: string, session: SessionData, callback?: Done): void;
+  destroy(id: string, callback?: Done): void;
+}
+
+/** The stored version from which a session object was read, or as which it was last saved. */
+interface Origin {
+  readonly key: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly lifetimeMs: number;
+}
+
+const OPTIONS = new OptionNames<SessionStoreOptions>({ prefix: true, session: true, ttlSeconds: true });
+const DAY_SECONDS = 86_400;
+/** express-session recomputes `originalMaxAge` from the clock, so the number drifts although nobody has changed it. */
+const DRIFT_MS_MAX = 1_000;
+
+/** Creates a store for express-session. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function sessionStore<Base extends object>(
+  client: Client,
+  options: SessionStoreOptions<Base>,
+): Base & SessionStore {
+  const prefix = checkArguments("sessionStore", client, options, OPTIONS);
+  const Store: unknown = (options.session as Partial<typeof options.session> | undefined)?.Store;
+  if (typeof Store !== "function") {
+    const message = "sessionStore() needs the module express-session, as in { prefix, session }";
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
+  const sessions = new Sessions(client, prefix, toTtlMs(options.ttlSeconds ?? DAY_SECONDS));
+
+  class RaftKvStore extends (Store as new () => { createSession(request: unknown, data: object): object }) {
+    override createSession(request: unknown, data: object): object {
+      const session = super.createSession(request, data);
+      sessions.copyOrigin(data, session);
+      return session;
+    }
+    get(id: string, callback: Done): void {
+      report(sessions.get(id), callback);
+    }
+    set(id: string, session: SessionData, callback?: Done): void {
+      report(sessions.set(id, session), callback);
+    }
+    touch(id: string, session: SessionData, callback?: Done): void {
+      report(sessions.touch(id, session), callback);
+    }
+    destroy(id: string, callback?: Done): void {
+      report(sessions.destroy(id), callback);
+    }
+  }
+  return new RaftKvStore() as object as Base & SessionStore;
+}
+
+function report(work: Promise<unknown>, callback?: (error: unknown, result?: unknown) => void): void {
+  work.then(
+    (result) => callback?.(null, result),
+    (error) => callback?.(error),
+  );
+}
+
+/**
+ * A request may finish after its session has ended on another copy. Each write of a session object that came from the
+ * store therefore requires that the key it came from still exists. Only a new session object can create a key.
+ */
+class Sessions {
+  readonly #client: Client;
+  readonly #prefix: string;
+  readonly #defaultLifetimeMs: number;
+  readonly #origins = new WeakMap<object, Origin>();
+
+  constructor(client: Client, prefix: string, defaultLifetimeMs: number) {
+    this.#client = client;
+    this.#prefix = prefix;
+    this.#defaultLifetimeMs = defaultLifetimeMs;
+  }
+
+  async get(id: string): Promise<SessionData | null> {
+    const key = this.#keyOf(id);
+    const [kv, life] = await Promise.all([this.#client.get(key), this.#client.timeToLive(key)]);
+    if (kv === null || life === null || life.remainingMs === 0) return null;
+    const session = decode(kv);
+    // A touch renews only the key's TTL, so the stored date may be out of date.
+    if (session.cookie?.expires && life.remainingMs !== null)
+      session.cookie.expires = new Date(Date.now() + life.remainingMs).toISOString();
+    this.#setOrigin(session, kv, this.#lifetimeMsOf(session));
+    return session;
+  }
+
+  async set(id: string, session: SessionData): Promise<void> {
+    const key = this.#keyOf(id);
+    const origin = this.#originOf(session, key);
+    const lifetimeMs = this.#lifetimeMsOf(session);
+    const write = put(key, encodeJson(session, null), { ttlSeconds: toTtlSeconds(lifetimeMs) });
+    const { results } = await this.#client
+      .txn<string>()
+      .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
+      .then(write, get(key, { keysOnly: true }))
+      .commit();
+    const stored = results[1]?.kind === "get" ? results[1].kv : null;
+    if (stored !== null) this.#setOrigin(session, stored, lifetimeMs);
+  }
+
+  async touch(id: string, session: SessionData): Promise<void> {
+    const key = this.#keyOf(id);
+    const origin = this.#originOf(session, key);
+    const lifetimeMs = this.#lifetimeMsOf(session);
+    if (origin !== null && Math.abs(lifetimeMs - origin.lifetimeMs) > DRIFT_MS_MAX) {
+      // The request has changed only the cookie's maxAge, which express-session reports as a touch.
+      await this.#client.stm(async (tx) => {
+        const kv = await tx.get(key);
+        if (kv?.createRevision !== origin.createRevision) return;
+        const value = encodeJson({ ...decode(kv), cookie: session.cookie }, null);
+        tx.put(key, value, { ttlSeconds: toTtlSeconds(lifetimeMs) });
+      });
+      return;
+    }
+    const newer = await this.#renew(key, origin?.modRevision ?? 0, lifetimeMs);
+    if (newer === null || (origin !== null && newer.createRevision !== origin.createRevision)) return;
+    // The newer version may have another lifetime. If this attempt fails too, a third write has just renewed the key.
+    await this.#renew(key, newer.modRevision, this.#lifetimeMsOf(decode(newer)));
+  }
+
+  /** Renews the key if it is still at `modRevision`. Otherwise, returns the key's current version, if it has one. */
+  async #renew(key: string, modRevision: number, lifetimeMs: number): Promise<KeyValue<string> | null> {
+    const { results } = await this.#client
+      .txn<string>()
+      .if(compare(key).version.greaterThan(0), compare(key).modRevision.equals(modRevision))
+      .then(touch(key, { ttlSeconds: toTtlSeconds(lifetimeMs) }))
+      .else(get(key))
+      .commit();
+    return results[0]?.kind === "get" ? results[0].kv : null;
+  }
+
+  async destroy(id: string): Promise<void> {
+    await this.#client.delete(this.#keyOf(id));
+  }
+
+  copyOrigin(from: object, to: object): void {
+    const origin = this.#origins.get(from);
+    if (origin !== undefined) this.#origins.set(to, origin);
+  }
+
+  #setOrigin(
+    session: object,
+    { createRevision, key, modRevision }: KeyValue<string>,
+    lifetimeMs: number,
+  ): void {
+    this.#origins.set(session, { key, createRevision, modRevision, lifetimeMs });
+  }
+
+  #originOf(session: object, key: string): Origin | null {
+    const origin = this.#origins.get(session);
+    return origin?.key === key ? origin : null;
+  }
+
+  /** `originalMaxAge` is preferred because, unlike `expires`, it does not depend on the clock of the copy that set it. */
+  #lifetimeMsOf({ cookie }: Partial<SessionData>): number {
+    if (typeof cookie?.originalMaxAge === "number") return cookie.originalMaxAge;
+    return cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : this.#defaultLifetimeMs;
+  }
+
+  /** The id is hashed, so that a person who can read the keys or a backup cannot learn it. */
+  #keyOf(id: string): string {
+    return this.#prefix + digest(id);
+  }
+}
+
+function decode({ key, value }: KeyValue<string>): SessionData {
+  return decodeJson<SessionData>(value, null, `the session in ${JSON.stringify(key)}`);
+}

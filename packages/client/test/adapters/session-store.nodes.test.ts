@@ -1,0 +1,142 @@
+import { once } from "node:events";
+import type { AddressInfo } from "node:net";
+import { promisify } from "node:util";
+import { sessionStore } from "@raftkv/client/adapters";
+import type { SessionStore } from "@raftkv/client/adapters";
+import { closeWithTest, until } from "@raftkv/kit";
+import { expect } from "chai";
+import express from "express";
+import session from "express-session";
+import type { Session, SessionData, Store } from "express-session";
+import { realCluster } from "../support/real-cluster.js";
+
+declare module "express-session" {
+  interface SessionData {
+    user?: string;
+  }
+}
+
+const HOUR_MS = 3_600_000;
+
+describe("sessionStore", () => {
+  const real = realCluster({ nodes: 1 });
+  let prefix = "";
+  let made = 0;
+  beforeEach(() => void (prefix = `sessions-${(made += 1)}/`));
+
+  /** Returns the store of one copy of a service, with promises. `load` builds a session object as a request does. */
+  function copy() {
+    const store = sessionStore(real.client, { prefix, session, ttlSeconds: 600 });
+    const own: Required<Pick<Store, keyof SessionStore>> = store as SessionStore;
+    const load = promisify(store.load.bind(store));
+    return {
+      load: async () => (await load("secret-id")) as Session & SessionData,
+      set: (data: SessionData) => promisify(own.set.bind(own))("secret-id", data),
+      touch: (data: SessionData) => promisify(own.touch.bind(own))("secret-id", data),
+      destroy: () => promisify(own.destroy.bind(own))("secret-id"),
+    };
+  }
+  function fresh(user: string, maxAge: number | undefined = HOUR_MS): SessionData {
+    return { user, cookie: Object.assign(new session.Cookie(), { maxAge }) };
+  }
+  const keys = async () => (await real.client.getRange({ prefix })).entries.map(({ key }) => key);
+  const remainingMs = async () => (await real.client.timeToLive((await keys())[0]!))?.remainingMs;
+
+  it("serves a login, a new id and a logout through Express", async () => {
+    const store = sessionStore(real.client, { prefix, session });
+    const app = express().use(session({ store, secret: "s", resave: false, saveUninitialized: false }));
+    app.get("/me", (request, response) => void response.send(request.session.user ?? "nobody"));
+    app.get("/out", (request, response) => void request.session.destroy(() => response.send("bye")));
+    app.get("/in/:user", (request, response) => {
+      request.session.regenerate(() => response.send((request.session.user = request.params.user)));
+    });
+    const server = app.listen(0, "127.0.0.1");
+    closeWithTest({ close: async () => server.close().closeAllConnections() });
+    await once(server, "listening");
+    async function ask(path: string, cookie = "") {
+      const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
+      const response = await fetch(url, { headers: { cookie } });
+      return { text: await response.text(), cookie: response.headers.get("set-cookie")?.split(";")[0] };
+    }
+
+    const { cookie: first } = await ask("/in/alice");
+    expect((await ask("/me", first)).text).to.equal("alice");
+    expect(await remainingMs()).to.be.within(23 * HOUR_MS, 24 * HOUR_MS);
+    const { cookie: second } = await ask("/in/bob", first);
+    expect([(await ask("/me", first)).text, (await ask("/me", second)).text]).to.deep.equal([
+      "nobody",
+      "bob",
+    ]);
+    await ask("/out", second);
+    expect([(await ask("/me", second)).text, await keys()]).to.deep.equal(["nobody", []]);
+  });
+
+  it("lets no request that was in flight undo a logout, or change a later session with the same id", async () => {
+    const [one, other] = [copy(), copy()];
+    const saved = fresh("alice");
+    await one.set(saved);
+    const [loaded, prolonged] = [await one.load(), await one.load()];
+    prolonged.cookie.maxAge = 9 * HOUR_MS;
+    async function finishRequests(): Promise<void> {
+      for (const late of [saved, loaded, prolonged]) {
+        await one.touch(late);
+        await one.set(late);
+      }
+    }
+    await other.destroy();
+    await finishRequests();
+    await one.touch(fresh("alice"));
+    expect(await keys()).to.deep.equal([]);
+    await other.set(fresh("bob"));
+    await finishRequests();
+    expect((await real.client.getRange({ prefix })).entries.map((kv) => kv.version)).to.deep.equal([1]);
+  });
+
+  it("keeps the data and the lifetime of a newer version when an older request touches it", async () => {
+    const store = copy();
+    await store.set(fresh("alice"));
+    const [older, newer] = [await store.load(), await store.load()];
+    newer.user = "alice, remembered";
+    newer.cookie.maxAge = 9 * HOUR_MS;
+    await store.set(newer);
+    await store.touch(older);
+    expect((await store.load()).user).to.equal("alice, remembered");
+    expect(await remainingMs()).to.be.above(8 * HOUR_MS);
+  });
+
+  it("renews a session at every touch, and reports the renewed expiry", async () => {
+    const store = copy();
+    const data = fresh("alice");
+    data.cookie.expires = new Date(0);
+    data.cookie.originalMaxAge = HOUR_MS;
+    await store.set(data);
+    for (const _ of [1, 2]) {
+      await real.client.touch((await keys())[0]!, { ttlSeconds: 100 });
+      expect((await store.load()).cookie.maxAge).to.be.within(1, 100_000);
+      await store.touch(data);
+      expect((await store.load()).cookie.maxAge).to.be.within(HOUR_MS / 2, HOUR_MS);
+    }
+  });
+
+  it("stores a changed maxAge that arrives as a touch, without the request's older data", async () => {
+    const store = copy();
+    await store.set(fresh("alice"));
+    const prolonged = await store.load();
+    await store.set(Object.assign(await store.load(), { user: "newer" }));
+    prolonged.cookie.maxAge = 9 * HOUR_MS;
+    await store.touch(prolonged);
+    const { cookie, user } = await store.load();
+    expect(user).to.equal("newer");
+    expect(cookie.originalMaxAge).to.be.above(8 * HOUR_MS);
+  });
+
+  it("hides the id, uses ttlSeconds for a cookie without maxAge, and ends a session whose maxAge is over", async () => {
+    const store = copy();
+    await store.set({ cookie: new session.Cookie() });
+    expect((await keys())[0]).to.match(/^sessions-\d+\/[0-9a-f]{64}$/);
+    expect(await remainingMs()).to.be.within(500_000, 600_000);
+    expect((await store.load()).cookie.expires).to.equal(null);
+    await store.set(fresh("alice", 0));
+    await until("the session has ended", async () => (await store.load()) === undefined);
+  });
+});
