@@ -11,6 +11,7 @@ export function authChangeCall(change: AuthChange): Call {
     isWrite: true,
     isIdempotent: false,
     isOfVersion3: true,
+    isOfVersion4: change.kind === "roleAllow" && change.permission.access === "append",
     fault: (limits) => (range === null ? null : rangeFault(range, limits)),
     toWire: (id, deadlineMs) => authChangeRequest(id, deadlineMs, change),
     resultOf: (reply) => (reply.op === Op.authChange ? reply : undefined),

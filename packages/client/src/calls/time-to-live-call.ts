@@ -9,6 +9,7 @@ export function timeToLiveCall(key: Uint8Array): Call {
     route: "write",
     isWrite: false,
     isIdempotent: false,
+    isOfVersion4: true,
     fault: (limits) => bytesFault(key, null, limits),
     toWire: (id, deadlineMs) => keyTimeToLiveRequest(id, deadlineMs, key),
     resultOf(reply) {

@@ -64,6 +64,10 @@ class NamespacedCall implements Call {
     return this.#call.isOfVersion3 === true;
   }
 
+  get isOfVersion4(): boolean {
+    return this.#call.isOfVersion4 === true;
+  }
+
   get isBulk(): boolean {
     return this.#call.isBulk === true;
   }

@@ -166,7 +166,7 @@ export class SendQueue {
 /** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
   if (welcome === null || welcome.version >= VERSION_OF_KEY_TTL) return false;
-  return call.op === Op.keyTimeToLive || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
+  return call.isOfVersion4 === true || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
 }
 
 function rangesIn({ inFlight }: Connection): number {

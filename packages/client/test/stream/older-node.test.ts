@@ -39,3 +39,21 @@ describe("a node of protocol version 2", () => {
     expect(node.requests.filter(({ op }) => op !== Op.sessionOpen)).to.deep.equal([]);
   });
 });
+
+describe("a node of protocol version 3", () => {
+  afterEach(cleanUp);
+
+  it("is not asked for a key's time to live, nor to grant the access type append", async () => {
+    const node: FakeNode = await FakeNode.start({
+      answer: (hello) => {
+        const identity = { clusterId: node.clusterId, nodeName: node.name, leader: node.leader, members: [] };
+        return answerHello({ ...hello, versionMax: 3 }, { ...identity, limits: DEFAULT_LIMITS }).bytes;
+      },
+    });
+    new FakeState().lead(node);
+    const client = (await connected({ endpoints: [node.address] })).namespace("a/");
+    await failure(client.timeToLive("k"), "NOT_UPGRADED");
+    await failure(client.auth.allow("role", "append", { prefix: "s" }), "NOT_UPGRADED");
+    expect(node.requests.filter(({ op }) => op !== Op.sessionOpen)).to.deep.equal([]);
+  });
+});
