@@ -93,7 +93,8 @@ export class KeyvStore {
    * The delimiters keep a namespace apart from longer namespaces and longer prefixes. JSON's escapes remove what a key
    * cannot contain: half of a surrogate pair, and the zero byte that marks the keys of a stream.
    */
-  #keyOf(name: string): string {
-    return `${this.#prefix}@${encodeURIComponent(this.namespace ?? "")}/${JSON.stringify(`${name}`).slice(1, -1)}`;
+  #keyOf(name: unknown): string {
+    const escaped = JSON.stringify(String(name)).slice(1, -1);
+    return `${this.#prefix}@${encodeURIComponent(this.namespace ?? "")}/${escaped}`;
   }
 }

@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { Client } from "../client.js";
 import { compare, increment } from "../operations.js";
 import { checkArguments, digest, toTtlSeconds } from "./common.js";

@@ -23,6 +23,7 @@ type Done = (error?: unknown) => void;
 
 /** The methods that the store adds to express-session's `Store`. */
 export interface SessionStore {
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller knows the type of its sessions
   get<Data>(id: string, callback: (error: unknown, session?: Data | null) => void): void;
   set(id: string, session: SessionData, callback?: Done): void;
   touch(id: string, session: SessionData, callback?: Done): void;
@@ -77,10 +78,10 @@ export function sessionStore<Base extends object>(
   return new RaftKvStore() as object as Base & SessionStore;
 }
 
-function report(work: Promise<unknown>, callback?: (error: unknown, result?: unknown) => void): void {
+function report(work: Promise<unknown>, listener?: (error: unknown, result?: unknown) => void): void {
   work.then(
-    (result) => callback?.(null, result),
-    (error) => callback?.(error),
+    (result) => listener?.(null, result),
+    (error) => listener?.(error),
   );
 }
 

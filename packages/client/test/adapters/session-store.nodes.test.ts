@@ -27,7 +27,8 @@ describe("sessionStore", () => {
   /** Returns the store of one copy of a service, with promises. `load` builds a session object as a request does. */
   function copy() {
     const store = sessionStore(real.client, { prefix, session, ttlSeconds: 600 });
-    const own: Required<Pick<Store, keyof SessionStore>> = store as SessionStore;
+    const added: SessionStore = store;
+    const own: Required<Pick<Store, keyof SessionStore>> = added;
     const load = promisify(store.load.bind(store));
     return {
       load: async () => (await load("secret-id")) as Session & SessionData,

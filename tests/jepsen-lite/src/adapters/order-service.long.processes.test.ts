@@ -19,7 +19,10 @@ async function startCopy(endpoints: readonly string[]) {
   const port = await until("the copy listens", () => /port: \D*?(?:\d+m)?(\d{3,})/.exec(output)?.[1] ?? null);
   return {
     output: () => output,
-    stop: async () => (await Promise.all([once(child, "exit"), child.kill("SIGTERM")]))[0][0] as unknown,
+    async stop(): Promise<unknown> {
+      child.kill("SIGTERM");
+      return (await once(child, "exit"))[0];
+    },
     async ask(method: string, path: string, cookie = "", json?: object) {
       const headers = { cookie, "content-type": "application/json" };
       const body = json === undefined ? null : JSON.stringify(json);

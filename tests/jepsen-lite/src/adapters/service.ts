@@ -45,7 +45,8 @@ export class Service {
       const { status } = await this.#ask(n, `/limited/${caller}`);
       slowestMs = Math.max(slowestMs, performance.now() - startMs);
       if (status === 429) refused += 1;
-      if (status === 200 && (passed += 1) === Math.floor(LIMIT / 3)) faulted = fault?.().then(() => log(`the fault was complete when ${passed} requests had passed`));
+      if (status === 200 && (passed += 1) === Math.floor(LIMIT / 3))
+        faulted = fault?.().then(() => log(`the fault was complete when ${passed} requests had passed`));
     });
     await faulted;
     const outcome = `limit, ${caller}: ${passed} of ${requests} requests passed, ${refused} were refused`;
