@@ -43,7 +43,11 @@ function withClient(
   return withSide(raftkv, options, async (running) => {
     const endpoints = addressesOf(running);
     const client = await connect({ endpoints, timeoutMs: 60_000 });
-    await body(client, endpoints).finally(() => client.close());
+    try {
+      await body(client, endpoints);
+    } finally {
+      await client.close();
+    }
   });
 }
 

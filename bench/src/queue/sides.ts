@@ -87,11 +87,16 @@ export async function withBullMq<T>(folder: string, body: (side: QueueSide) => P
       redis.once("exit", (code) => reject(new Error(`redis-server exited with ${code}`)));
     });
     const queue = new BullQueue("bench", { connection, defaultJobOptions: { removeOnComplete: true } });
-    return await body({
+    const side: QueueSide = {
       title: "BullMQ, one Redis",
       add: (data) => queue.add("job", data),
       work: (handler) => new Worker("bench", async () => handler(), { connection, concurrency: HANDLERS }),
-    }).finally(() => queue.close());
+    };
+    try {
+      return await body(side);
+    } finally {
+      await queue.close();
+    }
   } finally {
     kill();
     process.off("exit", kill);

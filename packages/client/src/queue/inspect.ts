@@ -41,13 +41,14 @@ export async function refreshWithin({ clock }: QueueContext, options: RequestOpt
   if (clock.isFresh) return;
   let isWaiting = true;
   const read = async (): Promise<void> => {
-    for (let tries = 0; isWaiting; tries += 1) {
+    for (let tries = 0; ; tries += 1) {
       try {
         return await clock.refresh();
       } catch (error) {
         // The shared request has the client's timeout, and this caller may have allowed more time.
         if (options.timeoutMs === undefined || !isOutage(error)) throw error;
         await pause(tries, null);
+        if (!isWaiting) return;
       }
     }
   };

@@ -126,10 +126,12 @@ export function decodeDeath(value: Uint8Array): Death {
 export function errorText(error: unknown): string {
   let text: string;
   try {
-    const isPlain = typeof error === "object" && error !== null && !("message" in error);
+    const { message, name } = Object(error) as Partial<Error>;
     if (error instanceof RaftKvError) text = `${error.code}: ${error.message}`;
-    else if (isPlain) text = `${JSON.stringify(error)}`;
-    else text = String((error as Partial<Error> | null)?.message || error);
+    else if (typeof message === "string") text = message || String(name);
+    else
+      text =
+        typeof error === "string" ? error : ((JSON.stringify(error) as string | undefined) ?? typeof error);
   } catch {
     text = "the handler threw a value that cannot be printed";
   }

@@ -287,7 +287,7 @@ describe("a work queue (C15)", () => {
             '{"status":503}',
             "the handler threw a value that cannot be printed",
           ]);
-          expect(reports.toSorted()).to.deep.equal([...Array(5).fill(false), ...Array(5).fill(true)]);
+          expect(reports).to.have.members([...Array(5).fill(false), ...Array(5).fill(true)]);
         },
         { maxValueBytes: 4_096 },
       ),
@@ -370,6 +370,32 @@ describe("a work queue (C15)", () => {
           "attempt 2",
         ]);
         expect(codes).to.include("LEASE_NOT_FOUND");
+      }),
+    );
+
+    it(
+      "recognize a claim and an end whose replies were lost",
+      onOneNode(async ({ client, cluster, jobs }) => {
+        await fill(client, jobs, 2);
+        const [runs, codes] = [[] as string[], new Set<string>()];
+        const hasty = await cluster.connect({ timeoutMs: 400 });
+        hasty.queue("jobs").work(
+          ({ attempt, data }, tx) => {
+            tx.increment("done");
+            // The end of the first job and the claim of the second are sent together.
+            if (runs.push(`job ${Number(data)}, attempt ${attempt}`) > 1) return;
+            const mend = cluster.cut("n1", "driver");
+            void pause(1_500).then(mend);
+          },
+          { ttlSeconds: 600, onError: (error) => codes.add((error as RaftKvError).code) },
+        );
+        await reaches(jobs);
+        expect([...runs, await textOf(client, "done")]).to.deep.equal([
+          "job 0, attempt 1",
+          "job 1, attempt 1",
+          "2",
+        ]);
+        expect([...codes]).to.include("OUTCOME_UNKNOWN");
       }),
     );
 

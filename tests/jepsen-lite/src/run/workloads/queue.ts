@@ -24,7 +24,7 @@ export const queue: Workload = {
     const { load, random, startWorkerProcess } = stage;
     const observer = await load.client();
     load.alongside(() => observeClaims(stage, observer));
-    const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.5) };
+    const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.6) };
     for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared);
     // A revocation ends a claim without warning, and so does a pause of the real driver's process.
     const onRun = shared.mayRevoke ? () => () => {} : refuseOverlaps(stage);
@@ -94,7 +94,7 @@ function produce(
       failures: random.pick([0, 0, 0, 1, 3]),
       workMs: random.pick([0, 0, 0, 0, 20, 20, 100, 600]),
       isShared: random.chance(0.15),
-      revokes: shared.mayRevoke && random.chance(0.04),
+      revokes: shared.mayRevoke && random.chance(0.08),
     };
     const delayMs = random.pick([0, 0, 50, 700]);
     const options = {

@@ -1,4 +1,4 @@
-import { mutant } from "@raftkv/kit";
+import { mutant, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 const at = (file: string): string => `client/src/queue/${file}.ts`;
@@ -16,10 +16,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     ".if(compare(claimKey).modRevision.equals(revision), ...reads)",
     ".if(compare(claimKey).modRevision.equals(revision))",
   ]),
-  mutant("C15", "a worker forgets a claim whose reply was lost", at("claim"), [
-    "wasInDoubt ||= isInDoubt;",
-    "",
-  ]),
+  // The workload replaces its workers often, which frees a forgotten claim before anybody misses it.
+  ...noticedBy(
+    "packages/client/test/queue/queue.sim.test.ts",
+    mutant("C15", "a worker forgets a claim whose reply was lost", at("claim"), [
+      "wasInDoubt ||= isInDoubt;",
+      "",
+    ]),
+  ),
   mutant("C15", "a worker overlooks a job that returns behind its cursor", at("backlog"), [
     '(prefix === due) === (kind === "put")',
     'prefix === due && kind === "put"',
