@@ -81,7 +81,8 @@ export class Batcher {
 
   async #send(members: readonly Pending[], tries: number): Promise<void> {
     try {
-      if (tries > 0) await pause(tries, this.#signal);
+      // The short pause ignores the signal, because Node.js warns when many batches listen to it.
+      if (tries > 0) await pause(tries, null);
       const all = this.#context.client.txn().then(...members.map(({ operation }) => operation));
       const { results, revision } = await all.commit({ signal: this.#signal });
       for (const [at, result] of results.entries())

@@ -129,9 +129,7 @@ export function errorText(error: unknown): string {
     const { message, name } = Object(error) as Partial<Error>;
     if (error instanceof RaftKvError) text = `${error.code}: ${error.message}`;
     else if (typeof message === "string") text = message || String(name);
-    else
-      text =
-        typeof error === "string" ? error : ((JSON.stringify(error) as string | undefined) ?? typeof error);
+    else text = typeof error === "string" ? error : JSON.stringify(error) || typeof error;
   } catch {
     text = "the handler threw a value that cannot be printed";
   }
