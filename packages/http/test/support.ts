@@ -21,7 +21,7 @@ export function oneNode(): { client: Client } {
   let root: Client;
   let tests = 0;
   before(async () => {
-    const settings = { maxAppendBytes: APPEND_BYTES_MAX, maxAppendRecords: 100 };
+    const settings = { maxAppendBytes: APPEND_BYTES_MAX, maxAppendRecords: 100, maxRangeDeleteKeys: 200 };
     root = await (await startCluster({ nodes: 1, settings })).connect();
   });
   beforeEach(() => {

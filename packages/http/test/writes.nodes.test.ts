@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { RaftKvError, Txn } from "@raftkv/client";
 import type { Client, ErrorCode } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import {
   APPEND_BYTES_MAX,
@@ -224,5 +224,23 @@ describe("writes to streams over HTTP", () => {
     await until("two streams are swept", async () => (await streamCount(node.client)) === 1);
     expect(await keysOf(node.client)).to.deep.equal(["http-streams/paths/kept"]);
     expect(await second.text("kept")).to.equal("kept");
+  });
+
+  it("sweeps a stream with more producers than one deletion may remove, after a stream that it cannot remove", async () => {
+    const own = node.client.namespace("http-streams/");
+    // A range that contains a stream's records cannot be deleted.
+    for (const name of ["records/stuck", "state/stuck/stream"])
+      await own.stream(name).append([{ body: "x" }]);
+    const warnings: string[] = [];
+    const collect = ({ message }: Error): void => void warnings.push(message);
+    process.on("warning", collect);
+    closeWithTest({ close: async () => void process.off("warning", collect) });
+    const site = new Site(node.client);
+    await until("the sweeper warns", () => warnings.some((text) => text.includes("stream stuck could not")));
+    const [id = ""] = offsetOf(await site.send("PUT", "busy", TEXT)).split("_");
+    await Promise.all(Array.from({ length: 201 }, (_, n) => own.put(`state/${id}/producers/${n}`, "{}")));
+    await site.send("DELETE", "busy");
+    await until("the stream is swept", async () => (await own.stream(`records/${id}`).info()) === null);
+    expect(await own.count({ prefix: `state/${id}/` })).to.equal(0);
   });
 });

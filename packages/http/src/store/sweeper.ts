@@ -7,6 +7,8 @@ import { PATHS, RECORDS, parsePathValue, statePrefix, streamName } from "./layou
 const ELECTION = "sweeper";
 /** One sweeper must keep up with all the handlers that create streams. */
 const CONCURRENT_REMOVALS = 32;
+/** The number of keys that are deleted at a time, if a stream has too many for one range deletion. */
+const PAGE_KEYS = 1_000;
 /** The pause after a failure that may pass, and after one that needs an operator. */
 const RETRY_MS = { transient: 1_000, lasting: 60_000 };
 
@@ -39,10 +41,8 @@ export class Sweeper {
       try {
         await this.#lead();
       } catch (error) {
-        const code = error instanceof RaftKvError ? error.code : null;
-        if (signal.aborted || code === "CLOSED") return;
-        const isTransient = error instanceof RaftKvError && (error.retryable || !error.outcomeKnown);
-        if (!isTransient && code !== "COMPACTED" && code !== "LEASE_NOT_FOUND") {
+        if (signal.aborted || codeOf(error) === "CLOSED") return;
+        if (isLasting(error)) {
           warn("deleted and expired streams are not being removed", error);
           pauseMs = RETRY_MS.lasting;
         }
@@ -59,8 +59,14 @@ export class Sweeper {
     const signal = AbortSignal.any([leadership.signal, this.#closing.signal, leaving.signal]);
     const garbage = this.#garbage(signal);
     const work = async (): Promise<void> => {
-      for (let next = await garbage.next(); next.done !== true; next = await garbage.next())
-        await this.#remove(next.value, signal);
+      for (let next = await garbage.next(); next.done !== true; next = await garbage.next()) {
+        const id = next.value;
+        await this.#remove(id, signal).catch((error: unknown) => {
+          if (signal.aborted || !isLasting(error)) throw error;
+          // One stream must not block the others. The next sweeper tries it again.
+          warn(`the deleted or expired stream ${id} could not be removed`, error);
+        });
+      }
     };
     try {
       await Promise.all(Array.from({ length: CONCURRENT_REMOVALS }, work));
@@ -96,7 +102,26 @@ export class Sweeper {
 
   /** The stream goes last, so that the next sweeper finds it again if this one stops halfway. */
   async #remove(id: string, signal: AbortSignal): Promise<void> {
-    await this.#client.delete({ prefix: statePrefix(id) }, { signal });
+    const state = { prefix: statePrefix(id) };
+    try {
+      await this.#client.delete(state, { signal });
+    } catch (error) {
+      if (codeOf(error) !== "TOO_LARGE") throw error;
+      const pages = this.#client.rangePages(state, { keysOnly: true, pageSize: PAGE_KEYS, signal });
+      for await (const { entries } of pages)
+        await Promise.all(entries.map(({ key }) => this.#client.delete(key, { signal })));
+    }
     await this.#client.stream(streamName(id)).delete({ signal });
   }
+}
+
+function codeOf(error: unknown): string | null {
+  return error instanceof RaftKvError ? error.code : null;
+}
+
+/** Returns true for a failure that needs an operator. */
+function isLasting(error: unknown): boolean {
+  if (!(error instanceof RaftKvError)) return true;
+  const { code, outcomeKnown, retryable } = error;
+  return !retryable && outcomeKnown && !["CLOSED", "COMPACTED", "LEASE_NOT_FOUND"].includes(code);
 }
