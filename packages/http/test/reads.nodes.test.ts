@@ -88,6 +88,31 @@ describe("reads of streams over HTTP", () => {
     expect(reader.payloads("control")).to.not.include("{}");
   });
 
+  it("holds half a character across a renewal of the TTL, and drops it when the connection ends", async () => {
+    const site = new Site(node.client, { idleMs: 3_600_000 });
+    await site.send("PUT", "log", TEXT);
+    // With this value, a reader checks the path every 10 ms, but the key never expires.
+    const key = "http-streams/paths/log";
+    const value = JSON.parse((await node.client.get(key))?.text() ?? "") as object;
+    await node.client.put(key, JSON.stringify({ ...value, ttlSeconds: 0.02 }));
+    const reader = await site.follow("log");
+    for (const bytes of [[0xe2, 0x82], [0xac], [0xe2]]) {
+      await site.send("POST", "log", TEXT, Uint8Array.from(bytes));
+      const from = reader.raw.length;
+      await until("three waits time out", () => reader.raw.slice(from).split(": keep-alive").length > 3);
+    }
+    await site.streams.close();
+    await until("the reader ends", () => reader.hasEnded);
+    expect(reader.payloads("data")).to.deep.equal(["€"]);
+  });
+
+  it("sends a character that is never completed after idleMs", async () => {
+    const site = new Site(node.client, { idleMs: 250 });
+    await site.send("PUT", "log", TEXT, Buffer.from("café", "latin1"));
+    const reader = await site.follow("log");
+    await until("the text arrives", () => reader.text === "caf\ufffd");
+  });
+
   it("resumes an EventSource at its last event's id", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT, "a");

@@ -46,15 +46,24 @@ export function eventReply(sources: Sources, read: LiveRead): Reply {
 async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
   /** This page ends within a character, so it waits for the next one. */
   let held: Page | null = null;
+  let releaseAtMs = 0;
+  // A page that is still held when the connection ends is dropped, and the reader gets it after reconnecting. The hold
+  // must therefore be shorter than a connection.
+  const holdMs = Math.min(sources.idleMs, CONNECTION_MS / 2);
   let isFirst = true;
   try {
     for await (const fresh of livePages(sources, read)) {
       const page: Page =
         held === null ? fresh : { ...fresh, messages: [...held.messages, ...fresh.messages] };
+      if (fresh.messages.length > 0) releaseAtMs = performance.now() + holdMs;
       // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
-      const mayWait: boolean = fresh.messages.length > 0 && !page.isFinal && sizeOf(page) < HELD_BYTES_MAX;
+      const mayWait: boolean =
+        performance.now() < releaseAtMs && !page.isFinal && sizeOf(page) < HELD_BYTES_MAX;
       held = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
-      if (held !== null) continue;
+      if (held !== null) {
+        if (fresh.messages.length === 0) yield KEEP_ALIVE;
+        continue;
+      }
       const isNews = isFirst || page.messages.length > 0 || page.isFinal;
       const bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
       isFirst = false;
