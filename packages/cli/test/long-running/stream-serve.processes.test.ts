@@ -11,19 +11,21 @@ import { Program, RAFTKV } from "./running.js";
 describe("raftkv stream serve", () => {
   const node = oneNode();
 
-  it("serves programs on this machine, but neither a foreign page nor a rebound name", async () => {
+  it("serves programs on this machine, but neither a foreign page nor a rebound name, even with --insecure", async () => {
     const [port = 0] = await freePorts(1);
     const env = { RAFTKV_ENDPOINTS: node.endpoint };
     const args = [
       "stream",
       "serve",
-      `--listen=127.0.0.1:${port}`,
+      // The command does not count this short form of 127.0.0.1 as loopback.
+      `--listen=127.1:${port}`,
+      "--insecure",
       "--origins",
       "https://app.test",
       PATIENTLY,
     ];
     const server = new Program([...RAFTKV, ...args], env);
-    await server.printed(/serving streams at http:\/\/127.0.0.1:\d+\/v1\/stream\//);
+    await server.printed(/serving streams at http:\/\/127.1:\d+\/v1\/stream\//);
     const send = async (
       method: string,
       fields: Record<string, string>,
@@ -38,13 +40,16 @@ describe("raftkv stream serve", () => {
     const statuses = [];
     for (const headers of [
       { host: `localhost:${port}` },
+      { host: `app.test:${port}` },
       { origin: "https://app.test" },
       { origin: "https://other.test" },
       rebound,
     ])
       statuses.push((await send("POST", headers)).statusCode);
-    expect(statuses).to.deep.equal([204, 204, 403, 403]);
-    expect((await send("GET", { host: rebound.host })).statusCode).to.equal(403);
+    expect(statuses).to.deep.equal([204, 204, 204, 403, 403]);
+    const refused = await send("GET", { host: rebound.host });
+    expect(refused.statusCode).to.equal(403);
+    expect(await text(refused)).to.include(`--origins ${rebound.origin}`);
 
     const second = await raftkv(args, { env });
     expect([second.code, second.err]).to.satisfy(
@@ -52,7 +57,7 @@ describe("raftkv stream serve", () => {
     );
     const live = await send("GET", {}, "?offset=-1&live=sse");
     server.child.kill("SIGTERM");
-    expect(await text(live)).to.include("data:xx\n");
+    expect(await text(live)).to.include("data:xxx\n");
     expect(await server.ended()).to.equal("SIGTERM");
   });
 

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { IncomingMessage, Server } from "node:http";
+import type { Server, ServerResponse } from "node:http";
 import { isIP } from "node:net";
 import type { Argv } from "yargs";
 import { isLoopback, splitAddress } from "../../connect/address.js";
@@ -28,13 +28,19 @@ const BASE_PATH = "/v1/stream/";
 const GRACE_MS = 1_000;
 
 /**
- * A foreign site can point its own name at 127.0.0.1, and its page then counts as the same origin (DNS rebinding). Such
- * a request still carries the site's name in its Host header.
+ * A foreign site can point its own name at this server's address, and its page then counts as the same origin (DNS
+ * rebinding). Such a request still carries the site's name in its Host header.
  */
-function hasOwnHost({ headers }: IncomingMessage, origins: readonly string[]): boolean {
-  const name = (headers.host ?? "").replace(/:\d+$/, "").toLowerCase();
-  if (name === "localhost" || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0) return true;
-  return origins.some((origin) => new URL(origin).hostname === name);
+function isOwnHost(host: string, names: readonly string[]): boolean {
+  const name = host.replace(/:\d+$/, "").toLowerCase();
+  return names.includes(name) || isIP(name.replace(/^\[(.*)\]$/, "$1")) !== 0;
+}
+
+function refuseHost(host: string, response: ServerResponse): void {
+  const origin = URL.canParse(`http://${host}`) ? new URL(`http://${host}`).origin : "http://HOST:PORT";
+  const message = `the host "${host}" is not allowed: if the name is yours, start stream serve with --origins ${origin}`;
+  response.writeHead(403, { "content-type": "application/json", "x-content-type-options": "nosniff" });
+  response.end(`${JSON.stringify({ error: { code: "PERMISSION_DENIED", message } })}\n`);
 }
 
 async function listen(server: Server, address: string, host: string, port: number): Promise<void> {
@@ -53,8 +59,7 @@ async function serve(context: Context, argv: ServeArguments): Promise<ExitCode> 
   const address = nonEmptyText("--listen", argv.listen ?? DEFAULT_ADDRESS);
   const parts = splitAddress(address);
   if (parts === null) throw usageError(`--listen is "${address}": expected HOST:PORT`);
-  const isLocal = isLoopback(address);
-  if (!isLocal && !argv.insecure)
+  if (!isLoopback(address) && !argv.insecure)
     throw usageError(
       `anyone who can reach ${address} could read, write and delete the streams: add --insecure to allow that`,
     );
@@ -69,9 +74,18 @@ async function serve(context: Context, argv: ServeArguments): Promise<ExitCode> 
       const streams = durableStreams(namespace === null ? client : client.namespace(namespace), {
         basePath: BASE_PATH,
         origins,
-        authorize: (request: IncomingMessage) => !isLocal || hasOwnHost(request, origins),
+        authorize: () => true,
       });
-      const server = createServer(streams.node);
+      const names = [
+        "localhost",
+        parts.host.toLowerCase(),
+        ...origins.map((origin) => new URL(origin).hostname),
+      ];
+      const server = createServer((request, response) => {
+        const host = request.headers.host ?? "";
+        if (isOwnHost(host, names)) streams.node(request, response);
+        else refuseHost(host, response);
+      });
       try {
         await listen(server, address, parts.host, parts.port);
         const url = `http://${address}${BASE_PATH}`;
@@ -97,7 +111,10 @@ export function serveCommand(parser: Argv, context: Context, chosen: Chosen): Ar
       clusterOptions(command, "the time limit for each request to the cluster")
         .option("listen", textOption("the address to listen on, HOST:PORT", DEFAULT_ADDRESS))
         .option("namespace", textOption("keep the streams under this key prefix", "none"))
-        .option("origins", textOption("allow web pages from these origins, separated by commas", "none"))
+        .option(
+          "origins",
+          textOption("allow these origins' web pages and host names, separated by commas", "none"),
+        )
         .option(
           "insecure",
           flagOption("allow an address other than loopback, although there is no login or TLS"),
