@@ -3,6 +3,9 @@ import type { Client } from "../client.js";
 import { checkArguments, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 
+/** The number of keys that `clear` deletes at a time, if it cannot delete their range. */
+const PAGE_KEYS = 1_000;
+
 /** Creates a store for one instance of Keyv 5 or 6. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function keyvStore(client: Client, options: AdapterOptions): KeyvStore {
   return new KeyvStore(client, checkArguments("keyvStore", client, options));
@@ -76,9 +79,11 @@ export class KeyvStore {
     try {
       await this.#client.delete(keys);
     } catch (error) {
-      if ((error as RaftKvError).code !== "RESERVED_KEY") throw error;
-      // A range that contains a stream cannot be deleted as a whole.
-      for await (const { entries } of this.#client.rangePages(keys, { keysOnly: true, skipStreams: true }))
+      // A range that contains a stream, or too many keys, cannot be deleted as a whole.
+      const { code } = error as RaftKvError;
+      if (code !== "RESERVED_KEY" && code !== "TOO_LARGE") throw error;
+      const pages = this.#client.rangePages(keys, { keysOnly: true, skipStreams: true, pageSize: PAGE_KEYS });
+      for await (const { entries } of pages)
         await Promise.all(entries.map(({ key }) => this.#client.delete(key)));
     }
   }

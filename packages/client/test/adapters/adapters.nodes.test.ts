@@ -19,7 +19,7 @@ function setClock(nowMs: number): void {
 const realNow = Date.now;
 
 describe("raftkv/adapters", () => {
-  const real = realCluster({ nodes: 1 });
+  const real = realCluster({ nodes: 1, settings: { maxRangeDeleteKeys: 50 } });
   let prefix = "";
   let made = 0;
   beforeEach(() => void (prefix = `adapter-${(made += 1)}/`));
@@ -150,6 +150,13 @@ describe("raftkv/adapters", () => {
       }
       for (const keyv of others) expect(await keyv.get("key")).to.equal(1);
       expect(await all(real.client.stream(`${prefix}@a/events`).read())).to.have.length(1);
+    });
+
+    it("clears more keys than one deletion may remove", async () => {
+      const keyv = cache("a");
+      await keyv.setMany(numbers(0, 51).map((n) => ({ key: String(n), value: n })));
+      await keyv.clear();
+      expect(await entries()).to.deep.equal([]);
     });
 
     it("accepts any text as a key", async () => {
