@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Client } from "../client.js";
 import type { KeyValue } from "../key-value.js";
-import { compare, get, put, touch } from "../operations.js";
+import { compare, del, get, put, touch } from "../operations.js";
 import { OptionNames } from "../options/option-names.js";
 import { toTtlMs } from "../options/options.js";
 import { decodeJson, encodeJson } from "../values/schema.js";
@@ -104,7 +104,12 @@ class Sessions {
   async get(id: string): Promise<SessionData | null> {
     const key = this.#keyOf(id);
     const [kv, life] = await Promise.all([this.#client.get(key), this.#client.timeToLive(key)]);
-    if (kv === null || life === null || life.remainingMs === 0) return null;
+    if (kv === null || life === null) return null;
+    if (life.remainingMs === 0) {
+      // An expired key exists until the leader deletes it, and a request that is still running could renew it.
+      const ending = this.#client.txn().if(compare(key).modRevision.equals(kv.modRevision)).then(del(key));
+      return (await ending.commit()).succeeded ? null : this.get(id);
+    }
     const session = decode(kv);
     // A touch renews only the key's TTL, so the stored date may be out of date.
     if (session.cookie?.expires && life.remainingMs !== null)

@@ -25,8 +25,8 @@ describe("sessionStore", () => {
   beforeEach(() => void (prefix = `sessions-${(made += 1)}/`));
 
   /** Returns the store of one copy of a service, with promises. `load` builds a session object as a request does. */
-  function copy() {
-    const store = sessionStore(real.client, { prefix, session, ttlSeconds: 600 });
+  function copy(client = real.client) {
+    const store = sessionStore(client, { prefix, session, ttlSeconds: 600 });
     const added: SessionStore = store;
     const own: Required<Pick<Store, keyof SessionStore>> = added;
     const load = promisify(store.load.bind(store));
@@ -91,6 +91,29 @@ describe("sessionStore", () => {
     await other.set(fresh("bob"));
     await finishRequests();
     expect((await real.client.getRange({ prefix })).entries.map((kv) => kv.version)).to.deep.equal([1]);
+  });
+
+  it("never revives a session that it has reported as expired, and keeps one that was renewed first", async () => {
+    const [store, client] = [copy(), await real.connect()];
+    await store.set(fresh("alice"));
+    const running = await store.load();
+    const timeToLive = client.timeToLive.bind(client);
+    // The key's time seems to have run out, but the running request renews it before `get` can delete it.
+    const stale = await client.get((await keys())[0]!);
+    const get = client.get.bind(client);
+    client.get = (async () => stale) as typeof get;
+    client.timeToLive = async () => {
+      await store.touch(running);
+      Object.assign(client, { get, timeToLive });
+      return { remainingMs: 0 };
+    };
+    expect((await copy(client).load()).user).to.equal("alice");
+
+    client.timeToLive = async () => ({ remainingMs: 0 });
+    expect(await copy(client).load()).to.equal(undefined);
+    await store.touch(running);
+    await store.set(running);
+    expect(await keys()).to.deep.equal([]);
   });
 
   it("keeps the data and the lifetime of a newer version when an older request touches it", async () => {
