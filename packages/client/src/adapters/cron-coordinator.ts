@@ -4,7 +4,7 @@ import { checkArguments, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 
 /** A claim must outlast the difference between the copies' clocks, or a copy with a late clock would repeat the run. */
-const CLAIM_MS_MIN = 10 * 60_000;
+const CLAIM_MS_MIN = 15 * 60_000;
 
 /** node-cron's `RunCoordinator`. It has no `onComplete`, because a claim must stay after its run has finished. */
 export interface CronCoordinator {

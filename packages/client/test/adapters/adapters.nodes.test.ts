@@ -41,13 +41,13 @@ describe("raftkv/adapters", () => {
   });
 
   describe("cronCoordinator", () => {
-    it("gives a run to one copy, and keeps the claim for ten minutes or for a longer lease", async () => {
+    it("gives a run to one copy, and keeps the claim for 15 minutes or for a longer lease", async () => {
       const copies = numbers(0, 5).map((): RunCoordinator => cronCoordinator(real.client, { prefix }));
       const answers = await Promise.all(copies.map(async (copy) => copy.shouldRun("job:1", 30_000)));
       expect(answers.filter(Boolean)).to.have.length(1);
       expect(await copies[0]?.shouldRun("job:2", HOUR_MS)).to.equal(true);
       const [short, long] = await remainingMs();
-      expect(short).to.be.within(500_000, 600_000);
+      expect(short).to.be.within(800_000, 900_000);
       expect(long).to.be.above(HOUR_MS - 100_000);
     });
   });
