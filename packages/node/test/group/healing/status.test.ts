@@ -5,7 +5,7 @@ import type { StatusSource } from "../../../dist/service/status.js";
 
 describe("the status of a node whose hash finds the damage (S12)", () => {
   it("says that the node heals", async () => {
-    const group = { healing: null as { reason: string } | null, time: {} };
+    const group = { healing: null as { reason: string } | null, time: {}, history: { status: null } };
     const store = {
       async hashState(): Promise<never> {
         await Promise.resolve();
