@@ -17,15 +17,15 @@ describe("raftkv stream serve", () => {
     const args = [
       "stream",
       "serve",
-      // The command does not count this short form of 127.0.0.1 as loopback.
-      `--listen=127.1:${port}`,
+      // The command does not count this IPv6 form of 127.0.0.1 as loopback.
+      `--listen=[::ffff:127.0.0.1]:${port}`,
       "--insecure",
       "--origins",
       "https://app.test",
       PATIENTLY,
     ];
     const server = new Program([...RAFTKV, ...args], env);
-    await server.printed(/serving streams at http:\/\/127.1:\d+\/v1\/stream\//);
+    await server.printed(/serving streams at http:\/\/\S+:\d+\/v1\/stream\//);
     const send = async (
       method: string,
       fields: Record<string, string>,
