@@ -1,4 +1,4 @@
-// An order service that keeps all its state in raftkv, so you can run any number of copies. Start one against a cluster:
+// An order service that keeps all its state in raftkv, so you can run any number of copies. After `npm run build`, run:
 //
 //     PORT=8001 node examples/dist/order-service.js 127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403
 //

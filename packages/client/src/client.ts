@@ -93,7 +93,8 @@ export class Client extends KeyValueClient {
   constructor(channel: Channel, namespace: Namespace | null = null, shared?: SharedState) {
     const { dispatcher, settings } = channel;
     const requests = namespace === null ? dispatcher : new NamespacedRequests(dispatcher, namespace);
-    super(requests, settings);
+    const prefix = namespace?.prefix.toString("latin1") ?? "";
+    super(requests, settings, prefix);
     this.#channel = channel;
     this.#settings = settings;
     this.#namespace = namespace;
@@ -103,7 +104,7 @@ export class Client extends KeyValueClient {
       submitCall(requests, settings, call, given);
     this.#submit = submit;
     const { turns, closing } = this.#shared;
-    const [closed, prefix] = [closing.signal, namespace?.prefix.toString("latin1") ?? ""];
+    const closed = closing.signal;
     this.#streams = streamContext(channel, {
       requests,
       namespace,

@@ -9,7 +9,7 @@ import { listExpiringKeys } from "./expiring-keys.js";
 import type { ExpiringKey } from "./expiring-keys.js";
 import type { Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
-import { compare, increment } from "./operations.js";
+import { checkNamespace, compare, increment } from "./operations.js";
 import type {
   IncrementExistingOptions,
   IncrementOptions,
@@ -31,8 +31,11 @@ export class KeyValueClient {
   readonly #requests: Requests;
   readonly #settings: Settings;
   readonly #ranges: RangeReader;
+  readonly #prefix: string;
 
-  constructor(requests: Requests, settings: Settings) {
+  /** @param prefix the namespace's prefix in Latin-1. */
+  constructor(requests: Requests, settings: Settings, prefix: string) {
+    this.#prefix = prefix;
     this.#requests = requests;
     this.#settings = settings;
     this.#ranges = new RangeReader(requests, settings);
@@ -191,7 +194,14 @@ export class KeyValueClient {
 
   /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
   txn<K extends Bytes = Bytes>(): Txn<K> {
-    return new Txn<K>((transaction, options) => this.#submit(txnCall(transaction), options));
+    return new Txn<K>((transaction, options) => {
+      try {
+        checkNamespace(transaction, this.#prefix);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+      return this.#submit(txnCall(transaction), options);
+    });
   }
 
   #submit(call: Call, options: RequestOptions): Promise<unknown> {

@@ -34,6 +34,8 @@ export interface Operation<K extends Bytes = Bytes> {
   readonly keys?: K;
   /** Set when the operation is a nested transaction. */
   readonly nested: Transaction | null;
+  /** @internal If set, the prefix in Latin-1 of the only namespace in which the operation may be committed. */
+  readonly namespace?: string;
 }
 
 /** Adds a job to a queue. Its result has `succeeded: false` if the queue already had the id. */
@@ -217,6 +219,19 @@ export function del<K extends Bytes>(
   checkKeysAndOptions("del", keys, DELETE_FIELDS, fields);
   const { range, asText } = toKeyRange(keys);
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };
+}
+
+/** A job that was committed in another namespace than its queue's would never reach a worker. */
+export function checkNamespace({ then, else: otherwise }: Transaction, prefix: string): void {
+  for (const branch of [then, otherwise])
+    for (const { namespace, nested } of branch) {
+      if (namespace !== undefined && namespace !== prefix)
+        throw new RaftKvError(
+          "INVALID_ARGUMENT",
+          "the job's queue and the transaction come from different namespaces",
+        );
+      if (nested !== null) checkNamespace(nested, prefix);
+    }
 }
 
 export function checkOperation(given: Operation): Operation {

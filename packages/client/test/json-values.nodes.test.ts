@@ -43,6 +43,8 @@ describe("JSON values", () => {
     cyclic["self"] = cyclic;
     for (const value of [{ name: 1 }, { name: "a", visits: Number.NaN }, undefined, 1n, cyclic])
       expect(await codeOf(users.put("bad", value as never))).to.equal("INVALID_VALUE");
+    for (const value of [Promise.resolve(1), { inner: new Map([[1, 2]]) }])
+      expect(await codeOf(real.client.json({ prefix }).put("bad", value))).to.equal("INVALID_VALUE");
     expect(await real.client.count({ prefix })).to.equal(0);
   });
 

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Handler } from "./handler.js";
 import { toSettings } from "./options.js";
@@ -23,6 +24,11 @@ export interface DurableStreams extends AsyncDisposable {
  * @throws {RaftKvError} INVALID_ARGUMENT.
  */
 export function durableStreams(client: Client, options: DurableStreamsOptions): DurableStreams {
+  if (typeof (client as Partial<Client> | null)?.namespace !== "function")
+    throw new RaftKvError(
+      "INVALID_ARGUMENT",
+      "durableStreams() takes a client: is an await of connect() missing?",
+    );
   const settings = toSettings(options);
   const handler = new Handler(client, settings);
   const close = (): Promise<void> => handler.close();

@@ -1,4 +1,4 @@
-import type { DeadJob, Queue, QueueCounts } from "@raftkv/client";
+import type { Client, DeadJob, Queue, QueueCounts } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -14,7 +14,11 @@ import { say, sayJson, sayTable, textOf } from "../output/output.js";
 import { clusterOptions, flagOption, textOption } from "./options.js";
 import { nonEmptyText } from "./stream/options.js";
 
-interface QueueArguments extends ClusterOptions {
+interface QueuesArguments extends ClusterOptions {
+  readonly namespace: string | undefined;
+}
+
+interface QueueArguments extends QueuesArguments {
   readonly name: string;
 }
 
@@ -23,13 +27,22 @@ type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined 
 const STATES = ["waiting", "delayed", "active", "dead"] as const;
 const SHOWN_CHARACTERS = 100;
 
+function inNamespace<T>(
+  context: Context,
+  argv: QueuesArguments,
+  body: (client: Client) => Promise<T>,
+): Promise<T> {
+  const prefix = argv.namespace === undefined ? null : nonEmptyText("--namespace", argv.namespace);
+  return withClient(context, argv, (client) => body(prefix === null ? client : client.namespace(prefix)));
+}
+
 function withQueue<T>(
   context: Context,
   argv: QueueArguments,
   body: (queue: Queue) => Promise<T>,
 ): Promise<T> {
   const name = nonEmptyText("NAME", argv.name);
-  return withClient(context, argv, (client) => body(client.queue(name)));
+  return inNamespace(context, argv, (client) => body(client.queue(name)));
 }
 
 /** Shortens a text to one cell of a table. `--json` prints it whole. */
@@ -43,9 +56,9 @@ function sayCounts(context: Context, queues: readonly (QueueCounts & { name: str
   return sayTable(context, ["name", ...STATES], rows);
 }
 
-async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
+async function list(context: Context, argv: QueuesArguments): Promise<ExitCode> {
   const queues: (QueueCounts & { name: string })[] = [];
-  await withClient(context, argv, async (client) => {
+  await inNamespace(context, argv, async (client) => {
     for await (const name of client.queues()) queues.push({ name, ...(await client.queue(name).counts()) });
   });
   if (argv.json) sayJson(context, queues);
@@ -150,18 +163,19 @@ async function purge(
 }
 
 export function queueCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  const limit = "the time limit for each request";
-  const named = (command: Argv) =>
-    clusterOptions(
-      command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }),
-      limit,
+  const common = <T>(command: Argv<T>) =>
+    clusterOptions(command, "the time limit for each request").option(
+      "namespace",
+      textOption("the prefix that the program passes to client.namespace", "none"),
     );
+  const named = (command: Argv) =>
+    common(command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }));
   return parser
     .usage("$0 queue <command>\n\nA queue holds jobs for the workers that programs start with queue.work().")
     .command(
       "list",
       "list the queues, with the number of jobs in each state",
-      (command) => clusterOptions(command, limit).example("$0 queue list", "one row per queue"),
+      (command) => common(command).example("$0 queue list", "one row per queue"),
       (argv) => void (chosen.action = () => list(context, argv)),
     )
     .command(

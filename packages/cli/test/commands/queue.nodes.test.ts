@@ -22,6 +22,23 @@ describe("raftkv queue", () => {
     expect(await must("queue list")).to.match(/^NAME +WAITING +DELAYED +ACTIVE +DEAD\nmail +1 +1 +0 +0\n$/);
   });
 
+  it("reaches the queues of a namespace, whose jobs no other namespace may commit", async () => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    const queue = client.namespace("shop/").queue("shipping");
+    await must("queue add shipping 1 --namespace shop/");
+    const wrong = [
+      client.txn().then(queue.job(2)).commit(),
+      client.stm((tx) => tx.enqueue(queue.job(3))),
+      queue.add(4, { delay: 60_000 } as never),
+      queue.add(5, 60_000 as never),
+    ];
+    const codes = await Promise.all(wrong.map((call) => call.catch(({ code }) => code)));
+    expect(codes).to.deep.equal(wrong.map(() => "INVALID_ARGUMENT"));
+    expect(await queue.counts()).to.include({ waiting: 1 });
+    expect(await must("queue list --namespace shop/")).to.match(/\nshipping +1 +0 +0 +0\n$/);
+  });
+
   it("shows, retries and purges dead jobs, and purges only with --yes", async () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);

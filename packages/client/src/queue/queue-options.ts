@@ -54,11 +54,8 @@ export interface WorkerOptions {
 
 const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, attempts: true, backoffMs: true };
 export const QUEUE_OPTIONS = new OptionNames<QueueOptions<unknown, unknown>>({ schema: true });
-export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES, { mayBeCallback: true });
-export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>(
-  { ...JOB_NAMES, ...REQUEST_NAMES },
-  { mayBeCallback: true },
-);
+export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES);
+export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>({ ...JOB_NAMES, ...REQUEST_NAMES });
 export const WORKER_OPTIONS = new OptionNames<WorkerOptions>({
   concurrency: true,
   ttlSeconds: true,
@@ -88,11 +85,15 @@ export function toQueueName(given: string): string {
   );
 }
 
+function shown(value: unknown): string {
+  return typeof value === "string" ? `the string ${JSON.stringify(value)}` : String(value);
+}
+
 export function toDuration(name: string, value: number): number {
   if (Number.isFinite(value) && value >= 0 && value <= TTL_MS_MAX) return Math.ceil(value);
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    `${name} is ${String(value)}: allowed is 0 to ${TTL_MS_MAX} milliseconds`,
+    `${name} is ${shown(value)}: allowed is 0 to ${TTL_MS_MAX} milliseconds`,
   );
 }
 
@@ -100,6 +101,6 @@ export function toAmount(name: string, value: number, max: number): number {
   if (Number.isInteger(value) && value >= 1 && value <= max) return value;
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    `${name} is ${String(value)}: allowed is a whole number from 1 to ${max}`,
+    `${name} is ${shown(value)}: allowed is a whole number from 1 to ${max}`,
   );
 }

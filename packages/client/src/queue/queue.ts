@@ -151,6 +151,6 @@ export class Queue<Input = unknown, Output = Input> {
         .if(isNew)
         .then(...writes),
     );
-    return { op, asText: true, nested, id };
+    return { op, asText: true, nested, id, namespace: this.#context.stm.prefix };
   }
 }

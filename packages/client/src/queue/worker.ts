@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
 import { toCallback, toTtlMs } from "../options/options.js";
@@ -98,6 +99,8 @@ function warnOf(queue: string): WorkerErrorListener {
       job === null ? "a worker had an error" : `attempt ${job.attempt} of the job ${job.id} failed`;
     const message = `in the queue ${queue}, ${subject}${job?.isDead === true ? ", and the job is dead" : ""}`;
     const code = job === null ? "RAFTKV_WORKER_ERROR" : "RAFTKV_JOB_FAILED";
-    process.emitWarning(`${message}: ${errorText(error)}`, { code });
+    // A handler's own error comes with its stack and its cause.
+    const detail = job === null ? {} : { detail: inspect(error) };
+    process.emitWarning(`${message}: ${errorText(error)}`, { code, ...detail });
   };
 }

@@ -45,6 +45,7 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
   let text: string | undefined;
   try {
     text = JSON.stringify(value) as string | undefined;
+    if (text?.includes("{}") === true) JSON.stringify(value, refuseEmptied);
   } catch (cause) {
     throw new RaftKvError("INVALID_VALUE", `the value has no JSON form: ${(cause as Error).message}`, {
       cause,
@@ -54,6 +55,14 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
     throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
   if (schema !== null) validate(JSON.parse(text), schema, "the value");
   return text;
+}
+
+/** JSON turns these objects into `{}`, which would silently lose their contents. */
+function refuseEmptied(_key: string, value: unknown): unknown {
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind === "Promise") throw new Error("it contains a Promise, so an await may be missing");
+  if (kind === "Map" || kind === "Set") throw new Error(`it contains a ${kind}`);
+  return value;
 }
 
 /** @param subject names the value in an error's message. @throws {RaftKvError} INVALID_VALUE. */

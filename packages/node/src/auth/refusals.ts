@@ -43,7 +43,8 @@ export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   const what =
     key === undefined ? `write all keys of the lease ${facts[fact]}` : `${LACKS[fact]} ${quoted(key)}`;
   // A common mistake is to grant a permission on the stream's exact name, which covers none of its records.
-  const hint = fact.endsWith("Stream") ? ", which needs a permission on a prefix of its name" : "";
+  const access = fact === "writeStream" ? " (write, or append for appends only)" : "";
+  const hint = fact.endsWith("Stream") ? `, which needs a permission on a prefix of its name${access}` : "";
   return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }
 

@@ -4,6 +4,8 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["ttlms", "ttlSeconds"],
   ["leaseid", "lease"],
   ["timeout", "timeoutMs"],
+  ["delay", "delayMs"],
+  ["backoff", "backoffMs"],
   ["linger", "lingerMs"],
   ["abortsignal", "signal"],
   ["prevkv", "previous"],
