@@ -102,6 +102,7 @@ describe("raftkv setup", () => {
     };
     for (const key of ["ca/ca-key.pem", "nodes/n1/key.pem", "clients/root/key.pem"])
       expect(statSync(at(key)).mode & 0o777, key).to.equal(0o600);
+    expect(readFileSync(at(".gitignore"), "utf8")).to.equal("*\n");
     const caKey = readFileSync(at("ca/ca-key.pem"), "utf8");
     expect(Object.values(allFiles()).filter((text) => text === caKey)).to.have.length(1);
 
