@@ -11,7 +11,7 @@ import type { Pod } from "./kubelet.js";
 import { NAMESPACE, backupTemplate, manifestOf, memberTemplate, restoreJob } from "./manifests.js";
 import { Writer, forward } from "./one-address.js";
 import type { Sandbox } from "./sandbox.js";
-import { createSecrets } from "./secrets.js";
+import { commandInManual, createSecrets } from "./secrets.js";
 import type { ClientTls } from "./secrets.js";
 
 export const SERVICE_HOST = `raftkv.${NAMESPACE}.svc`;
@@ -96,6 +96,13 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     await members.start(...members.names);
     kubelet.configMaps.set("raftkv", { RAFTKV_CLUSTER_ID: (await status())[0]?.clusterId ?? "" });
   });
+  await step("the manual's command turns authentication on", async () => {
+    // The backup's pod has root's certificate and a single address, as the operator does.
+    const { metadata, spec } = backupTemplate();
+    const container = { ...spec.containers[0], command: ["raftkv"], args: commandInManual("auth") };
+    const output = await kubelet.runJob({ metadata, spec: { ...spec, containers: [container] } });
+    assert.match(output, /authentication is on/);
+  });
   const client = await open();
   const writer = new Writer(client);
   await step("a rolling restart gives each pod a new address", async () => {
@@ -136,6 +143,7 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     await members.start(...members.names);
     const restored = await open();
     await writer.verify(restored);
+    assert.equal((await restored.auth.status()).enabled, true);
     await restored.close();
   });
   await Promise.all(members.names.map((name) => members.stop(name)));
