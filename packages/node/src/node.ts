@@ -63,7 +63,7 @@ export class Node implements RunningNode {
       onFormed: () => this.#formed(),
       onMembers: () => this.#membersChanged(),
       onIdentity: () => this.#transport.greetAgain(),
-      whyNotReplaced: (name, id) => this.#serving?.group.members.whyNotReplaced(name, id) ?? null,
+      whyNotReplaced: (...asked) => this.#serving?.group.members.whyNotReplaced(...asked) ?? null,
       onRemoved: () => this.#removed(),
     });
     this.#transport = new PeerTransport({

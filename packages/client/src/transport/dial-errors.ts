@@ -24,7 +24,10 @@ export class HangUpError extends RaftKvError {
 function inWords({ kind, why }: TlsFault): string {
   switch (kind) {
     case "untrusted":
-      return `the node's certificate is not trusted: ${why}; set tls.ca to the CA that signed it, and check that it lists this address`;
+      // Node.js checks the address only after it has accepted the CA.
+      return why.includes("ERR_TLS_CERT_ALTNAME_INVALID")
+        ? `the node's certificate is not trusted: ${why}; connect to an address that it lists, or issue one that lists this address (raftkv setup --extra-hosts)`
+        : `the node's certificate is not trusted: ${why}; set tls.ca to the CA that signed it, and check that it lists this address`;
     case "refused":
       return `the node rejects the client's certificate: ${why}; check tls.cert and tls.key`;
     case "plain":

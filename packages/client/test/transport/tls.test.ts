@@ -104,7 +104,7 @@ describe("a client over TLS", () => {
       tls: { ca: CA, serverName },
     });
     const error = await failure(connect(to("n1.example.org")), "TLS_FAILED");
-    expect(error.message).to.contain("n1.example.org");
+    expect(error.message).to.contain("n1.example.org").and.contain("--extra-hosts").and.not.contain("tls.ca");
     await (await connected(to("localhost"))).put("k", "v");
   });
 

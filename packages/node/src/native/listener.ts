@@ -5,6 +5,7 @@ import {
   CERTIFICATE_REFUSED,
   CLIENT_PATH,
   CLOSE_GOING_AWAY,
+  PEER_PATH,
   RELAY_HEADER,
   encodeMembersNotice,
 } from "@raftkv/protocol";
@@ -19,6 +20,10 @@ import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
 import type { NativeDispatcher } from "./dispatcher.js";
 import type { Relays } from "./relays.js";
+
+const DIALLED_BY_MEMBER =
+  "a member dialled this node's client address instead of its peer address; " +
+  "correct the address with `raftkv member update NAME --peer HOST:PORT`, or in --initial-cluster if the cluster is new";
 
 export interface NativeListenerOptions {
   readonly address: ClientAddress;
@@ -65,7 +70,9 @@ export class NativeListener implements UpgradeHandler {
 
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (request.url !== CLIENT_PATH) {
-      this.#address.turnAway("the upgrade is not for the client protocol", socket);
+      const why =
+        request.url === PEER_PATH ? DIALLED_BY_MEMBER : "the upgrade is not for the client protocol";
+      this.#address.turnAway(why, socket);
       refuseWithStatus(socket, "404 Not Found");
     } else if (this.#hasRoomFor(socket)) {
       const isRelayed =

@@ -6,13 +6,18 @@ import type { PeerRefusal } from "./formation.js";
 /** A refused address is dialled again within 1.5 s, so a server whose answer is older than this may be gone. */
 const FRESH_MS = 3_000;
 
-/** Returns why the empty server `successor` will not replace the named member, or null if it only has to wait. */
-export type WhyNotReplaced = (name: string, successor: string) => string | null;
+/**
+ * Returns why an empty server will not replace the named member, or null if it only has to wait.
+ * @param isElsewhere whether the server has had time to answer at the member's address, and has not done so.
+ */
+export type WhyNotReplaced = (name: string, isElsewhere: boolean) => string | null;
 
 /** Remembers the empty servers with --auto that answer in the place of members with other ids (R30). */
 export class Successors {
   readonly #whyNotReplaced: WhyNotReplaced;
   readonly #answers = new Map<string, { readonly id: string; readonly of: string; readonly atMs: number }>();
+  /** The times of the first and the latest handshake of each empty server that is still running, by server id. */
+  readonly #met = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
 
   constructor(whyNotReplaced: WhyNotReplaced) {
     this.#whyNotReplaced = whyNotReplaced;
@@ -30,7 +35,9 @@ export class Successors {
     }
     if (address === member.peer && serverId !== null)
       this.#answers.set(name, { id: peer.serverId, of: serverId, atMs: performance.now() });
-    const why = this.#whyNotReplaced(name, peer.serverId);
+    // A new server usually dials this node before this node has dialled the member's address again.
+    const hasHadTime = this.#noteHandshake(peer.serverId) >= FRESH_MS;
+    const why = this.#whyNotReplaced(name, hasHadTime && this.of(member) !== peer.serverId);
     const empty = `${name} is empty, and the cluster knows it as server ${serverId}`;
     return why === null
       ? { code: "REPLACING", message: `${empty}. The leader replaces that server after --replace-after-ms` }
@@ -40,6 +47,15 @@ export class Successors {
   of({ name, serverId }: MemberRecord): string | null {
     const answer = this.#answers.get(name);
     return answer?.of === serverId && performance.now() - answer.atMs < FRESH_MS ? answer.id : null;
+  }
+
+  /** Returns for how many milliseconds the server has kept repeating its handshake. */
+  #noteHandshake(id: string): number {
+    const nowMs = performance.now();
+    for (const [other, { lastMs }] of this.#met) if (nowMs - lastMs >= FRESH_MS) this.#met.delete(other);
+    const firstMs = this.#met.get(id)?.firstMs ?? nowMs;
+    this.#met.set(id, { firstMs, lastMs: nowMs });
+    return nowMs - firstMs;
   }
 }
 

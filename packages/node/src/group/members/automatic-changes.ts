@@ -27,8 +27,13 @@ export class AutomaticChanges {
     return null;
   }
 
-  /** Returns why the empty server `successor` will not replace the member, or null if it only has to wait. */
-  whyNotReplaced(name: string, successor: string, view: MembersView, leader: ServerId | null): string | null {
+  /** Returns why an empty server will not replace the member, or null if it only has to wait. */
+  whyNotReplaced(
+    name: string,
+    isElsewhere: boolean,
+    view: MembersView,
+    leader: ServerId | null,
+  ): string | null {
     const entry = view.directory.members.find((member) => member.name === name);
     // The replacement has begun, and its first entry is not committed yet.
     if (entry === undefined || entry.id === null) return null;
@@ -36,7 +41,7 @@ export class AutomaticChanges {
     if (leader === null) return WITHOUT_MAJORITY;
     const obstacle = obstacleToReplacing(entry, view);
     if (obstacle !== null) return obstacle.message;
-    if (this.#places.successorOf(name) !== successor)
+    if (isElsewhere)
       return `the new one does not answer at ${entry.peer}: run it there, or change that address with \`raftkv member update\``;
     if (this.#places.runsWithAuto(leader)) return null;
     return `the leader does not run with --auto: run \`raftkv member replace ${name}\``;

@@ -119,8 +119,13 @@ export class Members {
     this.#answerListers();
   }
 
-  whyNotReplaced(name: string, successor: string): string | null {
-    return this.#automatic.whyNotReplaced(name, successor, this.#view(), this.#options.raft.status().leader);
+  whyNotReplaced(name: string, isElsewhere: boolean): string | null {
+    return this.#automatic.whyNotReplaced(
+      name,
+      isElsewhere,
+      this.#view(),
+      this.#options.raft.status().leader,
+    );
   }
 
   /** Handles a command that the core refused. Returns false if the command did not come from this class. */

@@ -69,6 +69,21 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await cluster.failureOf(name)).to.include({ code: "REMOVED" });
     }));
 
+  it("does not tell an empty node to move before the members have dialled its address again", () =>
+    simulate(OPTIONS, async (cluster, leader) => {
+      const name = followerOf(cluster, leader.name);
+      cluster.kill(name);
+      // The pauses between the members' attempts grow to their maximum.
+      await pause(AMPLE_MS);
+      restartEmpty(cluster, name);
+      const answers: string[] = [];
+      for (let i = 0; i < 40; i += 1) {
+        await pause(50);
+        answers.push(await probe(cluster, name, "/ready").catch(() => "not listening"));
+      }
+      expect(answers.join()).to.contain("is empty").and.not.contain("does not answer at");
+    }));
+
   it("removes nobody for silence alone, nor for an empty node that has gone again", () =>
     simulate({ settings: { ...AUTO, replaceAfterMs: 6_000 } }, async (cluster, leader) => {
       const name = followerOf(cluster, leader.name);
