@@ -52,6 +52,9 @@ export async function forceCluster(context: Context, argv: ForceArguments): Prom
     throw new CliError("NOT_CONFIRMED", EXIT.usage, "nothing was changed: add --yes to proceed");
   }
   if (argv.json) sayJson(context, forced);
-  else say(context, `done:  ${forced.name} is cluster ${forced.newClusterId}; start it as before`);
+  else {
+    say(context, `done:  ${forced.name} is cluster ${forced.newClusterId}`);
+    say(context, "next:  if --cluster-id is set, change it to that id; then start the node");
+  }
   return EXIT.done;
 }

@@ -68,7 +68,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   const restored = await run(context, argv, { members, targets: [{ name: own, dataDir: path }] });
   tell(context, argv, restored, path, [
     `restored ${own} in ${path}`,
-    "Do the same for each member, with the same file and options; then start them all.",
+    "Do the same for each member, with the same file and options. Remove --cluster-id if it is set; then start them all.",
   ]);
   return EXIT.done;
 }
