@@ -1,3 +1,4 @@
+import { networkInterfaces } from "node:os";
 import { once } from "node:events";
 import { request } from "node:http";
 import type { IncomingMessage } from "node:http";
@@ -11,7 +12,12 @@ import { Program, RAFTKV } from "./running.js";
 describe("raftkv stream serve", () => {
   const node = oneNode();
 
-  it("serves programs on this machine, but neither a foreign page nor a rebound name, even with --insecure", async () => {
+  it("serves programs on this machine, but neither a foreign page nor a rebound name, even with --insecure", async function () {
+    const addresses = Object.values(networkInterfaces()).flat();
+    if (!addresses.some((one) => one?.family === "IPv6")) {
+      console.log("skipped: this machine has no IPv6");
+      this.skip();
+    }
     const [port = 0] = await freePorts(1);
     const env = { RAFTKV_ENDPOINTS: node.endpoint };
     const args = [
