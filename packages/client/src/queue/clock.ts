@@ -57,10 +57,14 @@ export class ClusterClock {
 
   /** Returns the place of a job that is due after `delayMs`. With a stale reading, the place may be too early. */
   placeAfter(delayMs: number): string {
+    const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
+    return this.placeAt(nowMs + delayMs);
+  }
+
+  placeAt(dueMs: number): string {
     // The wall clock only orders jobs that are due at the same time.
     this.#order = Math.max(this.#order + 1, Date.now() * 1000);
-    const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
-    return placeOf(nowMs + delayMs, this.#order);
+    return placeOf(dueMs, this.#order);
   }
 
   /** Takes a reading unless the last one is fresh. Concurrent callers share one request. */

@@ -112,7 +112,7 @@ async function timeOrOwn(context: QueueContext, options: RequestOptions): Promis
     return context.clock.latestMs;
   } catch (error) {
     const { code } = error as Partial<RaftKvError>;
-    if (code === "PERMISSION_DENIED" || code === "NO_SPACE") return Date.now();
+    if (code === "PERMISSION_DENIED" || code === "NO_SPACE" || code === "TOO_LARGE") return Date.now();
     throw error;
   }
 }

@@ -114,13 +114,19 @@ export class JobRun {
     const { clock, layout } = this.#config.context;
     const { attempt, id } = this.claim;
     this.#config.report(error, { id, attempt, isDead: false });
-    await this.#readClock();
+    const hasTime = await this.#readClock();
     const doubled = header.backoffMs * 2 ** Math.min(attempt - 1, 32);
-    const place = clock.placeAfter(Math.max(header.backoffMs, Math.min(doubled, BACKOFF_MS_MAX)));
+    const delayMs = Math.max(header.backoffMs, Math.min(doubled, BACKOFF_MS_MAX));
+    // A worker without the cluster's time only knows that place 0 is due, so an expiring key holds the job back.
+    const place = hasTime ? clock.placeAfter(delayMs) : clock.placeAt(0);
+    const entry = entryOf(place, id);
+    const hold =
+      hasTime || delayMs === 0 ? [] : [put(layout.delay + entry, "", { ttlSeconds: delayMs / 1000 })];
     const move = (text: string | null): Promise<boolean> =>
       this.#end([
         put(layout.job + id, encodeJob({ header: { ...header, place, error: text }, data })),
-        put(layout.due + entryOf(place, id), String(attempt)),
+        put(layout.due + entry, String(attempt)),
+        ...hold,
       ]);
     await move(errorText(error)).catch((refusal: unknown) => {
       // The job's data leaves no room for the error in the same value.
@@ -133,17 +139,22 @@ export class JobRun {
     const { clock, layout } = this.#config.context;
     const { id } = this.claim;
     this.#config.report(error, { id, attempt: attempts, isDead: true });
-    await this.#readClock();
-    const death: Death = { attempts, error: errorText(error), diedAtMs: Math.floor(clock.earliestMs) };
+    const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
+    const death: Death = { attempts, error: errorText(error), diedAtMs };
     await this.#end([put(layout.dead + id, JSON.stringify(death))]);
   }
 
-  async #readClock(): Promise<void> {
+  /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
+  async #readClock(): Promise<boolean> {
     for (let tries = 0; ; tries += 1) {
       try {
-        return await this.#config.context.clock.refresh();
+        await this.#config.context.clock.refresh();
+        return true;
       } catch (error) {
-        if (!isOutage(error)) throw error;
+        if (!isOutage(error)) {
+          this.#config.report(error, null);
+          return false;
+        }
         await pause(tries, this.#stop.signal);
       }
     }

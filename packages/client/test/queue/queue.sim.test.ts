@@ -1,12 +1,10 @@
-import type { Client, DeadJob, Job, Queue, QueueCounts, RaftKvError, Schema } from "@raftkv/client";
+import type { Client, DeadJob, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { pause, simulate } from "@raftkv/kit/sim";
+import { pause } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { LONG, NONE, QUIET, all, onOneNode, reaches } from "./scene.js";
 
-const NONE: QueueCounts = { waiting: 0, delayed: 0, active: 0, dead: 0 };
-const QUIET = { onError: () => {} };
-const LONG = { limitMs: 120_000, everyMs: 50 };
 const HOUR_MS = 3_600_000;
 const NUMBERS: Schema<number> = {
   "~standard": {
@@ -14,31 +12,6 @@ const NUMBERS: Schema<number> = {
     validate: (value) => (typeof value === "number" ? { value } : { issues: [{ message: "not a number" }] }),
   },
 };
-
-interface Scene {
-  readonly cluster: SimulatedCluster;
-  readonly client: Client;
-  readonly jobs: Queue;
-}
-
-function onOneNode(test: (scene: Scene) => Promise<void>, settings = {}): () => Promise<void> {
-  return () =>
-    simulate({ nodes: 1, settings }, async (cluster) => {
-      const client = await cluster.connect();
-      await test({ cluster, client, jobs: client.queue("jobs") });
-    });
-}
-
-function reaches(jobs: Pick<Queue, "counts">, wanted: Partial<QueueCounts> = {}): Promise<unknown> {
-  const text = JSON.stringify({ ...NONE, ...wanted });
-  return until(`the counts are ${text}`, async () => JSON.stringify(await jobs.counts()) === text, LONG);
-}
-
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const list: T[] = [];
-  for await (const item of items) list.push(item);
-  return list;
-}
 
 async function codeOf(act: () => unknown): Promise<string> {
   try {

@@ -1,0 +1,33 @@
+import type { Client, Queue, QueueCounts } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+
+export const NONE: QueueCounts = { waiting: 0, delayed: 0, active: 0, dead: 0 };
+export const QUIET = { onError: () => {} };
+export const LONG = { limitMs: 120_000, everyMs: 50 };
+
+interface Scene {
+  readonly cluster: SimulatedCluster;
+  readonly client: Client;
+  readonly jobs: Queue;
+}
+
+export function onOneNode(test: (scene: Scene) => Promise<void>, settings = {}): () => Promise<void> {
+  return () =>
+    simulate({ nodes: 1, settings }, async (cluster) => {
+      const client = await cluster.connect();
+      await test({ cluster, client, jobs: client.queue("jobs") });
+    });
+}
+
+export function reaches(jobs: Pick<Queue, "counts">, wanted: Partial<QueueCounts> = {}): Promise<unknown> {
+  const text = JSON.stringify({ ...NONE, ...wanted });
+  return until(`the counts are ${text}`, async () => JSON.stringify(await jobs.counts()) === text, LONG);
+}
+
+export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
