@@ -13,6 +13,8 @@ export interface Step {
   readonly build: (isInDoubt: boolean) => Txn;
   /** The keys that another step might use too. Each maps to true if this step writes it. */
   readonly keys: ReadonlyMap<string, boolean>;
+  /** If this returns true after a failed try, the step is rejected instead of being sent again. */
+  readonly isNeedless?: () => boolean;
 }
 
 export interface StepResult {
@@ -52,7 +54,7 @@ export class Batcher {
     this.#report = report;
   }
 
-  /** Rejects if the cluster refuses this very step, or if the signal aborts. */
+  /** Rejects if the cluster refuses this very step, if the step has become needless, or if the signal aborts. */
   commit(step: Step): Promise<StepResult> {
     return new Promise((resolve, reject) => {
       this.#pending.push({ step, operation: toOperation(step.build(false)), resolve, reject });
@@ -100,7 +102,14 @@ export class Batcher {
       this.#report(error);
       if (!(error as RaftKvError).outcomeKnown)
         for (const member of members) member.operation = toOperation(member.step.build(true));
-      void this.#send(members, tries + 1);
+      const isFull = (error as RaftKvError).code === "NO_SPACE";
+      // A full disk still takes deletes, so the steps that store nothing are sent apart from the others.
+      const [storing, others]: [Pending[], Pending[]] = [[], []];
+      for (const member of members) {
+        if (member.step.isNeedless?.() === true) member.reject(error);
+        else (isFull && stores(member.operation.op) ? storing : others).push(member);
+      }
+      for (const part of [others, storing]) if (part.length > 0) void this.#send(part, tries + 1);
     } else if (members.length === 1) {
       members[0]?.reject(error);
     } else {
@@ -109,6 +118,11 @@ export class Batcher {
       for (const part of [members.slice(0, half), members.slice(half)]) void this.#send(part, 0);
     }
   }
+}
+
+function stores(op: TxnOp): boolean {
+  if (op.kind === "txn") return op.then.some(stores) || op.else.some(stores);
+  return op.kind !== "get" && op.kind !== "delete";
 }
 
 function weightOf(op: TxnOp): number {

@@ -18,6 +18,13 @@ export interface Claim {
   readonly stored: KeyValue | null;
 }
 
+interface Claimer {
+  readonly batcher: Batcher;
+  readonly layout: Layout;
+  readonly lease: number;
+  readonly isDraining: () => boolean;
+}
+
 /** The cluster has refused a claim of which an earlier copy may have been applied. */
 export class ClaimInDoubt extends Error {}
 
@@ -26,7 +33,7 @@ export class ClaimInDoubt extends Error {}
  * @param token tells this claim apart from every other claim with the same lease.
  */
 export async function claimJob(
-  { batcher, layout, lease }: { readonly batcher: Batcher; readonly layout: Layout; readonly lease: number },
+  { batcher, isDraining, layout, lease }: Claimer,
   { entry, id, modRevision, revision }: Candidate,
   token: string,
 ): Promise<Claim | null> {
@@ -46,7 +53,7 @@ export async function claimJob(
       .then(get(jobKey), count, put(claimKey, token, { lease }));
     return wasInDoubt ? claim.else(get(jobKey), get(dueKey), get(claimKey)) : claim;
   };
-  const step = { build, keys: new Map([[dueKey, true]]) };
+  const step = { build, keys: new Map([[dueKey, true]]), isNeedless: () => !wasInDoubt && isDraining() };
   let result: StepResult;
   try {
     result = await batcher.commit(step).catch((error: unknown) => {

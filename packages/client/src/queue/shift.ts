@@ -126,7 +126,12 @@ export class Shift {
   }
 
   async #claim(candidates: readonly Candidate[]): Promise<void> {
-    const claimer = { batcher: this.#batcher, layout: this.#config.context.layout, lease: this.#lease.id };
+    const claimer = {
+      batcher: this.#batcher,
+      layout: this.#config.context.layout,
+      lease: this.#lease.id,
+      isDraining: () => this.#isDraining,
+    };
     const startedMs = performance.now();
     let lost = 0;
     const refusals: unknown[] = [];

@@ -1,6 +1,7 @@
-import { pause } from "@raftkv/kit/sim";
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { QUIET, all, onOneNode, reaches } from "./scene.js";
+import { LONG, QUIET, all, onOneNode, reaches } from "./scene.js";
 
 describe("a work queue under faults (C15)", () => {
   it(
@@ -33,4 +34,25 @@ describe("a work queue under faults (C15)", () => {
       { maxStreams: 1 },
     ),
   );
+
+  it("ends a job and closes its worker on a full disk", () => {
+    // On a disk of 100 MiB, a node needs 50 MiB free for puts and 38 MiB for deletes.
+    let freeMib = 90;
+    const statfs = async () => ({ bsize: 4_096, blocks: 100 * 256, bavail: freeMib * 256 });
+    return simulate({ nodes: 1, partsOf: { n1: { statfs } } }, async (cluster) => {
+      const jobs = (await cluster.connect()).queue("jobs");
+      for (const data of [0, 1]) await jobs.add(data);
+      // The end of the first job and the claim of the second are sent together.
+      const worker = jobs.work(async () => {
+        freeMib = 40;
+        await until("the disk is full", async () => (await cluster.status("n1")).diskFull, LONG);
+      }, QUIET);
+      await reaches(jobs, { waiting: 1 });
+      let isClosed = false;
+      void worker.close().then(() => (isClosed = true));
+      await until("the worker is closed", () => isClosed, LONG);
+      // The next seed starts with the same disk.
+      freeMib = 90;
+    });
+  });
 });
