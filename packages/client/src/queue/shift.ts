@@ -42,6 +42,8 @@ export class Shift {
   readonly #held = new Map<string, JobRun>();
   /** The jobs that were claimed along with the end of other jobs, and start when those have ended. */
   readonly #next: JobRun[] = [];
+  /** For each round of claims in flight, the revision at which each claim's key was last deleted, or 0. */
+  readonly #rounds = new Set<Map<string, number>>();
   #claiming = 0;
   #claims = 0;
   #failures = 0;
@@ -89,11 +91,10 @@ export class Shift {
     clearTimeout(this.#timer);
     this.#startHandlers();
     if (this.isDrained) return this.#end(new RaftKvError("CLOSED", "the worker is closed"));
-    if (this.#isDraining) return;
     const pausedMs = this.#pausedUntilMs - performance.now();
     if (pausedMs > 0) this.#wakeIn(pausedMs);
     else if (this.#watch === null) void this.#follow();
-    else if (this.#backlog !== null) this.#claimDue(this.#backlog);
+    else if (this.#backlog !== null && !this.#isDraining) this.#claimDue(this.#backlog);
   }
 
   #claimDue(backlog: Backlog): void {
@@ -133,13 +134,15 @@ export class Shift {
       isDraining: () => this.#isDraining,
     };
     const startedMs = performance.now();
+    const backlog = this.#backlog;
+    const deletions = new Map(candidates.map(({ entry }) => [claimer.layout.claim + entry, 0]));
     let lost = 0;
     const refusals: unknown[] = [];
     const claimOne = async (candidate: Candidate): Promise<void> => {
       try {
         const claim = await claimJob(claimer, candidate, String((this.#claims += 1)));
         if (claim === null) lost += 1;
-        else this.#hold(claim);
+        else this.#hold(claim, deletions, backlog !== this.#backlog);
       } catch (error) {
         if (error instanceof ClaimInDoubt) this.#abandon(error.cause);
         else if (isLeaseGone(error)) this.#abandon(error);
@@ -149,7 +152,9 @@ export class Shift {
       this.wake();
     };
     this.#claiming += candidates.length;
+    this.#rounds.add(deletions);
     await Promise.all(candidates.map(claimOne));
+    this.#rounds.delete(deletions);
     this.#contention.record(lost / candidates.length, performance.now() - startedMs);
     if (refusals.length < candidates.length) this.#failures = 0;
     if (refusals.length === 0) return;
@@ -158,10 +163,33 @@ export class Shift {
     this.#failed(refusals[0]);
   }
 
-  #hold(claim: Claim): void {
+  #hold(claim: Claim, deletions: ReadonlyMap<string, number>, hasWatchEnded: boolean): void {
     const run = new JobRun(this.#config, this.#batcher, claim, () => this.wake());
-    this.#held.set(this.#config.context.layout.claim + claim.entry, run);
+    const key = this.#config.context.layout.claim + claim.entry;
+    this.#held.set(key, run);
     this.#next.push(run);
+    // The watch may report the deletion of a claim before the claim's own reply has been handled.
+    if ((deletions.get(key) ?? 0) > claim.revision) run.claimDeleted();
+    else if (hasWatchEnded) void this.#verify(key, run);
+  }
+
+  #deleted(key: string, revision: number): void {
+    const run = this.#held.get(key);
+    if (run !== undefined && revision > run.claim.revision) run.claimDeleted();
+    for (const deletions of this.#rounds) if (deletions.has(key)) deletions.set(key, revision);
+  }
+
+  /** Reads a claim that may have been deleted between two watches. */
+  async #verify(key: string, run: JobRun): Promise<void> {
+    try {
+      const kv = await this.#config.context.client.get(key);
+      if (kv?.modRevision !== run.claim.revision) run.claimDeleted();
+    } catch (error) {
+      // The next watch verifies all claims again, so one failure is enough to report.
+      if (this.#watch?.endReason !== null) return;
+      this.#watch.close();
+      this.#failed(error);
+    }
   }
 
   #startHandlers(): void {
@@ -196,13 +224,11 @@ export class Shift {
       await watch.started;
       const backlog = new Backlog(context);
       this.#backlog = backlog;
+      for (const [key, run] of this.#held) void this.#verify(key, run);
       this.wake();
       for await (const events of watch.transactions()) {
         backlog.apply(events);
-        for (const { key, kind, revision } of events) {
-          const run = kind === "delete" ? this.#held.get(key) : undefined;
-          if (run !== undefined && revision > run.claim.revision) run.claimDeleted();
-        }
+        for (const { key, kind, revision } of events) if (kind === "delete") this.#deleted(key, revision);
         this.wake();
       }
     } catch (error) {

@@ -1,7 +1,11 @@
+import type { RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { pause, simulate } from "@raftkv/kit/sim";
+import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, onOneNode, reaches } from "./scene.js";
+
+const abortOf = (signal: AbortSignal): Promise<unknown> =>
+  new Promise((resolve) => signal.addEventListener("abort", resolve));
 
 describe("a work queue under faults (C15)", () => {
   it(
@@ -55,4 +59,74 @@ describe("a work queue under faults (C15)", () => {
       freeMib = 90;
     });
   });
+
+  it(
+    "does not go on with a job that was removed before the reply to its claim arrived",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      for (const id of ["first", "removed", "last"]) await jobs.add(0, { id });
+      const own = await cluster.connect({ timeoutMs: 400 });
+      const [entry] = (await client.getRange({ prefix: "queues/jobs/v1/due/" })).entries.slice(1);
+      const due = entry?.key ?? "";
+      const { del } = cluster.product.client;
+      const keys = [due, due.replace("/due/", "/claim/"), "queues/jobs/v1/job/removed"];
+      own.queue("jobs").work(
+        async ({ id, signal }) => {
+          if (id === "removed") await abortOf(signal);
+          if (id !== "first") return;
+          // The next claim is applied, but its reply is held back. These deletes are those of `remove`.
+          const mend = cluster.cut("n1", "driver");
+          void pause(100).then(() =>
+            client
+              .txn()
+              .then(...keys.map((key) => del(key)))
+              .commit(),
+          );
+          void pause(200).then(mend);
+        },
+        { ttlSeconds: 600, ...QUIET },
+      );
+      await reaches(jobs);
+    }),
+  );
+
+  it(
+    "aborts a job that was removed, and finds one that was added, while the worker's watch was compacted",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      let isOpen = true;
+      const advertiseClient = addBalancer(cluster, ([name]) => (isOpen ? name : undefined));
+      const restart = (): Promise<unknown> => {
+        cluster.kill("n1");
+        return cluster.start();
+      };
+      // The worker's client knows no other address than the balancer's, so it cannot connect while that is closed.
+      cluster.configure("n1", { advertiseClient });
+      await restart();
+      const own = await cluster.connect({ endpoints: [advertiseClient] });
+      const [events, watch] = [[] as string[], own.watch.bind(own)];
+      let first: { readonly endReason: unknown } | undefined;
+      own.watch = ((...args: Parameters<typeof watch>) => {
+        const started = watch(...args);
+        first ??= started;
+        return started;
+      }) as typeof watch;
+      await jobs.add(0, { id: "removed" });
+      own.queue("jobs").work(
+        async ({ id, signal }) => {
+          events.push(id);
+          if (id === "removed")
+            await abortOf(signal).then(() => events.push((signal.reason as RaftKvError).code));
+        },
+        { ttlSeconds: 600, ...QUIET },
+      );
+      await until("the handler runs", () => events.length === 1);
+      isOpen = false;
+      await restart();
+      await jobs.remove("removed");
+      await jobs.add(0, { id: "added" });
+      await client.compact((await client.put("k", "")).revision);
+      isOpen = true;
+      await reaches(jobs);
+      expect([first?.endReason, ...events]).to.deep.equal(["failed", "removed", "KEY_NOT_FOUND", "added"]);
+    }),
+  );
 });
