@@ -194,7 +194,7 @@ export async function purgeJobs(
   const fitting = Math.floor((limits()?.operationsInTxn ?? Infinity) / REMOVAL_OPERATIONS);
   const limit = Math.max(1, Math.min(PURGE_PAGE, fitting));
   let removed = 0;
-  // A job that fails meanwhile moves to a later entry or among the dead, so the pass still meets it.
+  const { revision } = await client.txn().then(get(layout.job)).commit(options);
   for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
     for await (const { entries } of pages(client, prefix, { ...options, limit, keysOnly: true })) {
       const removals = entries.map(({ key }) => {
@@ -212,7 +212,13 @@ export async function purgeJobs(
       removed += results.filter((result) => result.kind === "txn" && result.succeeded).length;
     }
   }
-  if (which === "all") await clock.erase(options);
+  if (which === "dead") return removed;
+  // A job that fails or is retried meanwhile gets a new entry, which the pass may have missed. Its own key stays.
+  for await (const { entries } of pages(client, layout.job, { ...options, limit, keysOnly: true }))
+    for (const { createRevision, key } of entries)
+      if (createRevision <= revision && (await removeJob(context, key.slice(layout.job.length), options)))
+        removed += 1;
+  await clock.erase(options);
   return removed;
 }
 

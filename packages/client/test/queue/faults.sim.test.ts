@@ -129,4 +129,28 @@ describe("a work queue under faults (C15)", () => {
       expect([first?.endReason, ...events]).to.deep.equal(["failed", "removed", "KEY_NOT_FOUND", "added"]);
     }),
   );
+
+  it(
+    "purges a job that fails after the purge has read its entry",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      await jobs.add(0, { backoffMs: 3_600_000 });
+      let hasRead = false;
+      jobs.work(async () => {
+        await until("the purge has read the entry", () => hasRead, LONG);
+        throw new Error("no");
+      }, QUIET);
+      await reaches(jobs, { active: 1 });
+      const own = await cluster.connect();
+      const getRange = own.getRange.bind(own);
+      own.getRange = (async (...args: Parameters<typeof getRange>) => {
+        own.getRange = getRange;
+        const page = await getRange(...args);
+        hasRead = true;
+        await reaches(jobs, { delayed: 1 });
+        return page;
+      }) as typeof getRange;
+      expect(await own.queue("jobs").purge("all")).to.equal(1);
+      expect(await client.count({ prefix: "queues/" }, { skipStreams: true })).to.equal(0);
+    }),
+  );
 });
