@@ -18,7 +18,7 @@ import type { Death, StoredJob } from "./layout.js";
 import type { JobHandler, WorkerErrorListener } from "./queue-options.js";
 
 const BACKOFF_MS_MAX = 3_600_000;
-/** A handler whose reads conflict is run again within the same attempt, for this long. */
+/** A handler whose reads conflict is run again within the same attempt, for this long after the first conflict. */
 const CONFLICTS_MS = 60_000;
 const NO_KEYS: ReadonlyMap<string, boolean> = new Map();
 
@@ -96,6 +96,7 @@ export class JobRun {
     await transact(context.stm, body, {
       timeoutMs: CONFLICTS_MS,
       requestMsMin: CONFLICTS_MS,
+      isTimedFromConflict: true,
       signal,
       commit,
     });

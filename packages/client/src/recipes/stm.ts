@@ -52,6 +52,8 @@ interface TransactOptions {
   /** The minimum timeout of each read and of the commit, however late they start. */
   readonly requestMsMin: number;
   readonly signal: AbortSignal | null;
+  /** Starts the timeout again at the first conflict, for a body that has no time limit. */
+  readonly isTimedFromConflict?: boolean;
   /** Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. */
   readonly commit?: (attempt: Attempt) => Promise<boolean>;
 }
@@ -83,19 +85,22 @@ class RetryLoop {
   readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
   readonly #ownCommit: TransactOptions["commit"];
-  readonly #endMs: number;
+  readonly #isTimedFromConflict: boolean;
+  #endMs: number;
   #turn: Turn | null = null;
   #conflicts = 0;
   #conflictsInTurn = 0;
   /** The duration of the last run, including its commit. */
   #runMs = 0;
 
-  constructor(context: StmContext, { commit, requestMsMin, signal, timeoutMs }: TransactOptions) {
+  constructor(context: StmContext, options: TransactOptions) {
+    const { commit, isTimedFromConflict = false, requestMsMin, signal, timeoutMs } = options;
     this.#context = context;
     this.#timeoutMs = timeoutMs;
     this.#requestMsMin = requestMsMin;
     this.#signal = signal;
     this.#ownCommit = commit;
+    this.#isTimedFromConflict = isTimedFromConflict;
     this.#endMs = performance.now() + timeoutMs;
   }
 
@@ -116,6 +121,8 @@ class RetryLoop {
           return done.result;
         }
         this.#runMs = Math.max(1, performance.now() - startedMs);
+        if (this.#conflicts === 0 && this.#isTimedFromConflict)
+          this.#endMs = performance.now() + this.#timeoutMs;
         this.#conflicts += 1;
         await this.#awaitNextRun(attempt.keys(prefix));
       }

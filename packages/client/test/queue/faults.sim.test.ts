@@ -153,4 +153,25 @@ describe("a work queue under faults (C15)", () => {
       expect(await client.count({ prefix: "queues/" }, { skipStreams: true })).to.equal(0);
     }),
   );
+
+  it(
+    "runs a handler again whose first conflict comes after more than a minute",
+    onOneNode(async ({ client, jobs }) => {
+      await jobs.add(0);
+      const attempts: number[] = [];
+      jobs.work(
+        async ({ attempt }, tx) => {
+          await tx.get("read");
+          tx.put("written", "");
+          if (attempts.push(attempt) > 1) return;
+          await client.put("read", "");
+          await pause(61_000);
+        },
+        { ttlSeconds: 600, ...QUIET },
+      );
+      await pause(61_000);
+      await reaches(jobs);
+      expect(attempts).to.deep.equal([1, 1]);
+    }),
+  );
 });
