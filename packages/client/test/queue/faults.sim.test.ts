@@ -174,4 +174,28 @@ describe("a work queue under faults (C15)", () => {
       expect(attempts).to.deep.equal([1, 1]);
     }),
   );
+
+  it(
+    "follows the cluster's time again once a time stream from the future is deleted",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const restart = async (wallErrorMs: number): Promise<void> => {
+        await cluster.stop("n1");
+        cluster.machine("n1").wallErrorMs = wallErrorMs;
+        await cluster.start();
+      };
+      const time = client.stream("queues/jobs/v1/time");
+      const aheadMs = async (): Promise<number> =>
+        (await time.append([{ body: "" }])).timestampMs - cluster.driver.machine.wallMs(cluster.world.nowMs);
+      await restart(86_400_000);
+      await aheadMs();
+      await restart(0);
+      expect(await aheadMs()).to.be.above(86_000_000);
+      await time.delete();
+      await jobs.add(0, { delayMs: 40_000 });
+      expect(await aheadMs()).to.be.closeTo(0, 5_000);
+      jobs.work(() => {}, { ttlSeconds: 600 });
+      await pause(40_000);
+      await reaches(jobs);
+    }),
+  );
 });
