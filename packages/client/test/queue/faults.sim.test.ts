@@ -61,31 +61,25 @@ describe("a work queue under faults (C15)", () => {
   });
 
   it(
-    "does not go on with a job that was removed before the reply to its claim arrived",
-    onOneNode(async ({ client, cluster, jobs }) => {
-      for (const id of ["first", "removed", "last"]) await jobs.add(0, { id });
-      const own = await cluster.connect({ timeoutMs: 400 });
-      const [entry] = (await client.getRange({ prefix: "queues/jobs/v1/due/" })).entries.slice(1);
-      const due = entry?.key ?? "";
-      const { del } = cluster.product.client;
-      const keys = [due, due.replace("/due/", "/claim/"), "queues/jobs/v1/job/removed"];
-      own.queue("jobs").work(
-        async ({ id, signal }) => {
-          if (id === "removed") await abortOf(signal);
-          if (id !== "first") return;
-          // The next claim is applied, but its reply is held back. These deletes are those of `remove`.
-          const mend = cluster.cut("n1", "driver");
-          void pause(100).then(() =>
-            client
-              .txn()
-              .then(...keys.map((key) => del(key)))
-              .commit(),
-          );
-          void pause(200).then(mend);
-        },
-        { ttlSeconds: 600, ...QUIET },
-      );
-      await reaches(jobs);
+    "does not start a job that was removed before the reply to its claim arrived",
+    onOneNode(async ({ client, jobs }) => {
+      for (const id of ["removed", "next"]) await jobs.add(0, { id });
+      // The next transaction is the worker's first claim, whose reply is held back until the watch has run ahead.
+      const txns = Object.getPrototypeOf(client.txn()) as {
+        commit: (...args: unknown[]) => Promise<unknown>;
+      };
+      const { commit } = txns;
+      txns.commit = async function (...args) {
+        txns.commit = commit;
+        const reply = await commit.apply(this, args);
+        await jobs.remove("removed");
+        await pause(100);
+        return reply;
+      };
+      const seen: string[] = [];
+      jobs.work(({ id }) => seen.push(id));
+      await until("a handler runs", () => seen.length > 0);
+      expect(seen).to.deep.equal(["next"]);
     }),
   );
 
