@@ -235,7 +235,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
       (argv) => {
         chosen.action = async () => {
           // The import is lazy because force-new-cluster.ts loads the node package, which no other admin command needs.
-          const { forceCluster } = await import("./force-new-cluster.js");
+          const { forceCluster } = await import("./admin/force-new-cluster.js");
           return forceCluster(context, argv);
         };
       },

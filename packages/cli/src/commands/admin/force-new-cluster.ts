@@ -1,12 +1,12 @@
 import { forceNewCluster } from "@raftkv/node";
 import type { Survivor } from "@raftkv/node";
-import type { Context } from "../context.js";
-import { directoryArgument } from "../input/directory-argument.js";
-import { CliError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
-import { withNodeErrors } from "../node-errors.js";
-import { say, sayJson } from "../output/output.js";
+import type { Context } from "../../context.js";
+import { directoryArgument } from "../../input/directory-argument.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
+import { withNodeErrors } from "../../node-errors.js";
+import { say, sayJson } from "../../output/output.js";
 
 /** Describes the survivor's state, and which data a forced cluster would keep or might lose. */
 function forceDescription({
