@@ -87,7 +87,7 @@ export class Healing {
     const damage = levelFailure(replica.directory, error);
     if (!(damage instanceof StoreCorruptError) || isStopped()) return false;
     if (this.#damage !== null || damage === this.#healedDamage) return true;
-    if (this.#others().length === 0 || this.#healed >= this.#options.healingsMax) return false;
+    if (this.#isAlone() || this.#healed >= this.#options.healingsMax) return false;
     try {
       this.#begin(damage);
     } catch (failure) {
@@ -104,7 +104,7 @@ export class Healing {
     // Check `replica.damage` too, because a newly opened store may find damage before its listener is attached.
     const damage = this.#damage ?? replica.damage;
     if (damage === null || this.#isInstalling) return;
-    if (!this.takes(damage) || this.#others().length === 0) {
+    if (!this.takes(damage) || this.#isAlone()) {
       onFailed(damage);
       return;
     }
@@ -181,6 +181,11 @@ export class Healing {
   #others(): ServerId[] {
     const { raft, self } = this.#options;
     return dataMembers(raft.configuration).filter((member) => member !== self);
+  }
+
+  /** A server that has just joined has an empty configuration, and learns of the other members from the leader's log. */
+  #isAlone(): boolean {
+    return this.#options.raft.configuration.voters.length > 0 && this.#others().length === 0;
   }
 
   #ask(nowMs: number): void {

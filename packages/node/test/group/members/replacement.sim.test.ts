@@ -47,6 +47,27 @@ function damageLog(cluster: SimulatedCluster, name: string): void {
 }
 
 describe("replacing a member with --auto (R30)", () => {
+  it("heals a store that is damaged before the new server's log names the other members (S12)", () =>
+    simulate(OPTIONS, async (cluster, { name: leader }) => {
+      const name = followerOf(cluster, leader);
+      const feed = starve(cluster, name);
+      restartEmpty(cluster, name);
+      await becomesLearner(cluster, name);
+      const path = `${DATA_DIR}/groups/1/checkpoint`;
+      await until(
+        "the new server has a store",
+        () => cluster.machine(name).disk.find(path) instanceof File,
+        SLOWLY,
+      );
+      await pause(1_000);
+      cluster.kill(name);
+      (cluster.machine(name).disk.get(path) as File).flip(20, 0);
+      cluster.launch(name);
+      await pause(1_000);
+      feed();
+      await allVote(cluster);
+    }));
+
   it("replaces a wiped member after the silence, also with users, and its old disk then exits", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       const client = await cluster.connect();
