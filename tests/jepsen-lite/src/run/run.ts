@@ -24,6 +24,7 @@ import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";
 import { workerProcesses } from "./testbed/worker-process.js";
 import { WORKLOADS } from "./workloads/all.js";
+import { inOrderOfLastLooks } from "./workloads/lease.js";
 import type { Stage, Workload } from "./workloads/workload.js";
 
 /** The time reserved after the faults for healing and calm. Its last `min` ms are for the final reads and checks. */
@@ -148,7 +149,7 @@ export async function record(
     await limit.wait(() => "the clients' last answers", load.rest());
     // A node that exited by itself would exit again, so skip the final reads and only check the history.
     if (cluster.broken.aborted) throw new Error("the cluster is not whole any more");
-    for (const workload of workloads) {
+    for (const workload of inOrderOfLastLooks(workloads)) {
       const looked = lastLook(workload, stage);
       await limit.wait(() => `the last look of ${workload.name}`, looked);
     }

@@ -13,6 +13,13 @@ const DRIFT_RATIO = 0.01;
 /** Every leader change renews all leases (F5), so expiry is only required once the cluster has healed. */
 const HEALED_MS_MAX = 60_000;
 
+/** Puts `lease` last. Its last look waits for all short leases to end, and other workloads hold some until theirs. */
+export function inOrderOfLastLooks<T extends { readonly name: string }>(workloads: readonly T[]): T[] {
+  return workloads.toSorted(
+    (one, other) => Number(one.name === lease.name) - Number(other.name === lease.name),
+  );
+}
+
 /** Checks that a lease that is never renewed lives for its full TTL, then expires and never returns. */
 export const lease: Workload = {
   name: "lease",

@@ -12,6 +12,8 @@ import type { Stage, Workload } from "./workload.js";
 const NAME = "queue";
 const PRODUCERS = 2;
 const DRAIN_MS_MAX = 120_000;
+/** The clients of the workers in this process, for each run. */
+const WORKER_CLIENTS = new WeakMap<Stage["load"], Client[]>();
 
 /**
  * Treats each job as an element of a set. At the end, the members are the effects and the dead jobs, so a job that is
@@ -22,6 +24,7 @@ export const queue: Workload = {
   about: "jobs whose workers fail, die and stand still: each ends done or dead, and takes effect once",
   async start(stage) {
     const { load, random, startWorkerProcess } = stage;
+    WORKER_CLIENTS.set(load, []);
     const observer = await load.client();
     load.alongside(() => observeClaims(stage, observer));
     const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.6) };
@@ -43,6 +46,7 @@ export const queue: Workload = {
     }
     await load.insist(NAME, load.newProcess(), { op: "members", key: NAME }, () => ended(client));
     if (load.failure !== null) throw load.failure;
+    await Promise.all((WORKER_CLIENTS.get(load) ?? []).map((one) => one.close()));
   },
   judge(history) {
     const { adds, findings, ok, recovered } = checkSet(history as SetOperation[]);
@@ -128,6 +132,7 @@ function replaceWorkers({ load, random: all }: Stage, onRun: (job: Job) => () =>
   load.loop(random, 0, async () => {
     const client = await load.client().catch(unlessOfClient);
     if (client === null) return;
+    WORKER_CLIENTS.get(load)?.push(client);
     const old = current;
     // Closing the client first is like a crash, because the worker can neither finish its jobs nor give up its lease.
     if (old !== null && random.chance(0.5)) await old.client.close();

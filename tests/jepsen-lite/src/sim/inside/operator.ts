@@ -34,6 +34,8 @@ export class Operator {
   #term = 0;
   #count: number;
   #isChanging = false;
+  /** With --auto, the leader may replace a lost member by itself once a further member with data votes. */
+  #mayBeReplaced = false;
 
   constructor(cluster: SimulatedCluster, plan: Plan, random: Random) {
     this.#cluster = cluster;
@@ -50,7 +52,7 @@ export class Operator {
     // Healing would otherwise hide every bug that corrupts a store.
     if (text.startsWith("error: this node has stopped serving") && source !== this.flipped)
       world.fail(new Error(`${source} has damaged its own store: ${text}`));
-    if (source === this.lost && text.startsWith("info: the cluster has formed"))
+    if (source === this.lost && !this.#mayBeReplaced && text.startsWith("info: the cluster has formed"))
       world.fail(new Error(`${source} takes part although it has lost its log`));
     const term = Number(ELECTED.exec(text)?.[1] ?? 0);
     if (term === 0) return;
@@ -88,8 +90,10 @@ export class Operator {
       "fault",
       `${name} is replaced, ${isAddedFirst ? "after" : "before"} its successor is added`,
     );
+    this.#mayBeReplaced = this.#plan.isAuto && isAddedFirst;
     if (isAddedFirst) await this.add(isWitness);
     await this.remove(name);
+    this.#mayBeReplaced = false;
     if (!isAddedFirst) await this.add(isWitness);
   }
 

@@ -12,6 +12,7 @@ import { reportTo } from "./ledger/probe.js";
 import { Operator } from "./operator.js";
 import { calmMachine, drawMachine, drawNetwork, drawPlan } from "./plan.js";
 import type { Plan } from "./plan.js";
+import { inOrderOfLastLooks } from "../../run/workloads/lease.js";
 import type { Stage } from "./workloads/workload.js";
 
 /** Once the faults have stopped, every workload must get this many answers within this time. */
@@ -122,7 +123,7 @@ async function play(
   }
   await load.rest();
   await calm;
-  for (const workload of plan.workloads)
+  for (const workload of inOrderOfLastLooks(plan.workloads))
     await workload.finish?.(stage, await load.client({ timeoutMs: LAST_LOOK_MS }));
   for (const workload of plan.workloads) {
     const { explanation, ok, summary } = workload.judge(load.historyOf(workload.name));
