@@ -11,7 +11,7 @@ const SAMPLE_MS = 1_000;
 const PARTS = 10;
 const COUNTERS = 100;
 const VALUE = "x".repeat(1_000);
-/** A curve is flat if its peak in the last three tenths of the run is at most this multiple of its peak before. */
+/** A curve is flat if its mean in each of the last three tenths is at most this multiple of the highest mean before. */
 const GROWTH_MAX = 1.1;
 const MEASURES = ["store", "log", "memory"] as const;
 
@@ -56,18 +56,19 @@ async function load(client: Client, { rate, seconds }: Settings): Promise<void> 
   }
 }
 
-/** Prints a node's peaks in each tenth of the run, and returns whether all its curves are flat. */
+/** Prints a node's means in each tenth of the run, and returns whether all its curves are flat. */
 function judge(name: string, samples: readonly Sample[]): boolean {
   const at = (part: number): number => Math.floor((samples.length * part) / PARTS);
   const verdicts = MEASURES.map((measure) => {
-    const peak = (from: number, to: number): number =>
-      Math.max(...samples.slice(at(from), at(to)).map((sample) => sample[measure]));
-    const curve = Array.from({ length: PARTS }, (_, part) =>
-      peak(part, part + 1)
-        .toFixed(0)
-        .padStart(5),
-    );
-    const growth = peak(7, 10) / peak(0, 7);
+    // A store's size is a sawtooth, and the height of a single tooth depends on when a merge happens to begin.
+    const means = Array.from({ length: PARTS }, (_, part) => {
+      const values = samples
+        .slice(at(part), Math.max(at(part) + 1, at(part + 1)))
+        .map((sample) => sample[measure]);
+      return values.reduce((sum, value) => sum + value, 0) / values.length;
+    });
+    const curve = means.map((mean) => mean.toFixed(0).padStart(5));
+    const growth = Math.max(...means.slice(7)) / Math.max(...means.slice(0, 7));
     const isFlat = growth <= GROWTH_MAX;
     log(
       `${name} ${measure.padEnd(6)}${curve.join("")} MiB, x${growth.toFixed(2)}: ${isFlat ? "flat" : "GROWS"}`,
@@ -92,7 +93,7 @@ async function check(settings: Settings): Promise<boolean | number> {
   await load(await nodes.connect(), settings).finally(() => clearInterval(sampling));
   const requests = settings.rate * settings.seconds;
   log(
-    `${3 * requests} requests wrote ${Math.round((2 * requests * VALUE.length) / MIB)} MiB; the peaks in each tenth:`,
+    `${3 * requests} requests wrote ${Math.round((2 * requests * VALUE.length) / MIB)} MiB; the means in each tenth:`,
   );
   return !watched.map(({ name, samples }) => judge(name, samples)).includes(false);
 }
@@ -100,8 +101,8 @@ async function check(settings: Settings): Promise<boolean | number> {
 process.exitCode = await runProgram({
   name: "check steady",
   about: `Sends three nodes with --auto a steady load of increments, keys that expire and appends to a capped stream. Each node's
-store, log and resident memory must be flat: the peak in the last 30 % of the run may exceed the peak before by 10 % at most.
-A size that grows in proportion to the writes exceeds it by 43 %.`,
+store, log and resident memory must be flat: no mean in the last three tenths of the run may be 10 % above all earlier ones.
+A size that grows in proportion to the writes is 46 % above them.`,
   options: {
     seconds: option.integer("the length of the run", 600, 10, 86_400),
     rate: option.integer("requests of each of the three kinds per second", 200, 1, 100_000),
