@@ -1,7 +1,7 @@
 // Faults that cost a member its log. Its server must never take part again (W3, R25). With --auto, the node is only
 // restarted, and the leader replaces the server (R30, R32). Otherwise the operator replaces it.
 import { until } from "@raftkv/kit";
-import { File } from "@raftkv/kit/sim";
+import { File, pause } from "@raftkv/kit/sim";
 import type { Machine } from "@raftkv/kit/sim";
 import { last, tell, victim } from "./fault.js";
 import type { Fault, Scene } from "./fault.js";
@@ -11,6 +11,7 @@ const SEGMENT_HEADER_BYTES = 512;
 const BATCH = { magic: "RWAB", headerBytes: 48, lengthAt: 8, numberAt: 16 };
 /** A node with --auto must have its vote back within this time, which is far longer than the faults last. */
 const RETURN = { limitMs: 120_000, everyMs: 300 };
+const PROBE_MS = 1_000;
 
 /** `lose` is called while the member is down, and returns what it has done, or null if it has done nothing. */
 function losing(name: string, lose: (scene: Scene, machine: Machine) => string | null): Fault {
@@ -70,7 +71,9 @@ async function harassReturn(scene: Scene, name: string, before: string | null): 
     await last(scene);
     operator.revive(struck);
   }
-  const votes = async (): Promise<boolean> => (await cluster.page(name, "/voting")).status === 200;
+  // Another fault may lose the answer without closing the connection.
+  const votes = async (): Promise<boolean> =>
+    (await Promise.race([cluster.page(name, "/voting"), pause(PROBE_MS)]))?.status === 200;
   await until(`${name} votes again`, votes, RETURN);
   if (serverIdOf(scene, name) === before) throw new Error(`${name} takes part although it has lost its log`);
   operator.returning = null;
