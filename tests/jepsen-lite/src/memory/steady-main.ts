@@ -13,6 +13,8 @@ const COUNTERS = 100;
 const VALUE = "x".repeat(1_000);
 /** A curve is flat if its mean in each of the last three tenths is at most this multiple of the highest mean before. */
 const GROWTH_MAX = 1.1;
+/** The log grows in whole segments, and keeps a limited number of them for reuse (--wal-spare-segments). */
+const SEGMENT_MIB = 16;
 const MEASURES = ["store", "log", "memory"] as const;
 
 type Sample = Record<(typeof MEASURES)[number], number>;
@@ -68,8 +70,9 @@ function judge(name: string, samples: readonly Sample[]): boolean {
       return values.reduce((sum, value) => sum + value, 0) / values.length;
     });
     const curve = means.map((mean) => mean.toFixed(0).padStart(5));
-    const growth = Math.max(...means.slice(7)) / Math.max(...means.slice(0, 7));
-    const isFlat = growth <= GROWTH_MAX;
+    const [early, late] = [Math.max(...means.slice(0, 7)), Math.max(...means.slice(7))];
+    const growth = late / early;
+    const isFlat = growth <= GROWTH_MAX || (measure === "log" && late - early <= SEGMENT_MIB);
     log(
       `${name} ${measure.padEnd(6)}${curve.join("")} MiB, x${growth.toFixed(2)}: ${isFlat ? "flat" : "GROWS"}`,
     );
@@ -102,6 +105,7 @@ process.exitCode = await runProgram({
   name: "check steady",
   about: `Sends three nodes with --auto a steady load of increments, keys that expire and appends to a capped stream. Each node's
 store, log and resident memory must be flat: no mean in the last three tenths of the run may be 10 % above all earlier ones.
+The log may instead gain one segment.
 A size that grows in proportion to the writes is 46 % above them.`,
   options: {
     seconds: option.integer("the length of the run", 600, 10, 86_400),
