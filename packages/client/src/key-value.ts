@@ -41,7 +41,7 @@ export class KeyValue<K extends Bytes = Bytes> {
    * `json()` parses the value as JSON, or throws INVALID_VALUE. The method always exists. Its type is `any`, which is
    * the only type that lets programs call it while test fakes omit it. For typed values, use `client.json`.
    */
-  // oxlint-disable-next-line typescript/no-explicit-any -- see above
+  // oxlint-disable-next-line typescript/no-explicit-any -- a required method would break typed fakes of this class
   declare readonly json?: any;
 
   constructor(key: K, value: Uint8Array, metadata: KeyMetadata) {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { RaftKvError } from "@raftkv/client";
 
-/** What a request wants to do. */
+/** The stream that a request names, and whether the request changes that stream. */
 export interface StreamAccess {
   /** The decoded path below `basePath`, such as `chat/42`. It has no empty, `.` or `..` segment. */
   readonly path: string;
