@@ -11,7 +11,6 @@ const LIBRARIES = [
   "@durable-streams/server-conformance-tests@0.3.6",
   "@durable-streams/client@0.2.6",
   "vitest@4.1.12",
-  "playwright-core@1.66.1",
 ];
 
 export const FOLDER = join(

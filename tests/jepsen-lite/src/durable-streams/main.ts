@@ -1,6 +1,7 @@
 import { log, option, runProgram, skipped } from "@raftkv/kit";
+import { findChromium } from "@raftkv/kit/browser";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
-import { findChromium, reloadInBrowser } from "./browser.js";
+import { reloadInBrowser } from "./browser.js";
 import { conform } from "./conformance.js";
 import { followUnderFaults } from "./faults.js";
 import { installLibraries } from "./libraries.js";
@@ -21,7 +22,7 @@ async function check({ messages, parts, readers }: Settings): Promise<boolean | 
   if (parts.includes("conformance")) results.push(await conform(nodes, 1), await conform(nodes, 3));
   if (parts.includes("faults")) results.push(await followUnderFaults(nodes, messages, readers));
   const chromium = parts.includes("browser") ? findChromium() : null;
-  if (chromium !== null) results.push(await reloadInBrowser(nodes, chromium));
+  if (chromium !== null) results.push(await reloadInBrowser(nodes));
   const isKept = results.every(Boolean);
   if (isKept && parts.includes("browser") && chromium === null)
     return skipped("the part in a browser needs chromium");
