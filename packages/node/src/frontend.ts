@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { LeaderHint } from "@raftkv/protocol";
 import { ANONYMOUS } from "./auth/login.js";
+import type { DiskSpace } from "./data-dir/disk-space.js";
 import type { Borrower } from "./deprecated.js";
 import type { Group } from "./group/group.js";
 import { inflightBytesMax } from "./group/inflight-bytes.js";
@@ -16,7 +17,7 @@ import type { CombinedHandler } from "./net/protocol-handler.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
 import { KeptBytes } from "./pace/kept-bytes.js";
 import { memberAddresses } from "./peer/member-lists.js";
-import type { ForwardLane } from "./peer/forward-lane.js";
+import type { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { Forwarding } from "./service/forward/forwarding.js";
 import { NodeService } from "./service/node-service.js";
@@ -25,9 +26,10 @@ import { ReadPath } from "./service/reads/read-path.js";
 import { RootReset } from "./service/root-reset.js";
 import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
 import type { Protocol, Service } from "./service/service.js";
+import { Activity } from "./service/vitals/activity.js";
+import { VitalsExchange } from "./service/vitals/vitals-exchange.js";
 import { Watches } from "./service/watch/watches.js";
 import { WriteAdmission } from "./service/writes/admission.js";
-import type { WriteSpace } from "./service/writes/admission.js";
 import type { HostPort } from "./settings/host-port.js";
 import {
   addressLimits,
@@ -49,9 +51,9 @@ type FromNode =
 
 export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "onFailed"> {
   readonly traffic: ClientTraffic;
-  readonly space: WriteSpace;
+  readonly space: DiskSpace;
   readonly group: () => Group | null;
-  readonly forwardLane: (member: string) => ForwardLane | null;
+  readonly peers: PeerTransport;
   readonly parts: NodeParts;
   readonly onPage: (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void;
 }
@@ -68,6 +70,8 @@ export class Frontend {
   readonly forwarding: Forwarding;
   readonly service: Service;
   readonly native: NativeListener;
+  readonly vitals: VitalsExchange;
+  readonly #activity: Activity;
   readonly #frontend: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
   readonly #protocols: readonly Protocol[];
@@ -120,13 +124,14 @@ export class Frontend {
       }),
       replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
     });
+    const laneTo = (member: string) => frontend.peers.forwardLane(member);
     this.forwarding = new Forwarding({
       admission,
       serveRequests: forwardedRequests(dispatcher),
       serving,
       whyNot,
       throttle: scheduler.throttle,
-      laneTo: frontend.forwardLane,
+      laneTo,
       onAnswered: () => this.#flushProtocols(),
     });
     const { forwarder } = this.forwarding;
@@ -136,11 +141,24 @@ export class Frontend {
     this.watches = watches;
     this.#frontend = frontend;
     this.#dispatcher = dispatcher;
-    const relays = new Relays({ address, name: options.name, leader, laneTo: frontend.forwardLane });
+    const relays = new Relays({ address, name: options.name, leader, laneTo });
     this.native = new NativeListener({ address, dispatcher, relays, scheduler, traffic: frontend.traffic });
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
+    this.#activity = new Activity({
+      name: options.name,
+      timings,
+      group,
+      reads: () => readPath.reads,
+      isDiskFull: () => !frontend.space.admits,
+    });
+    this.vitals = new VitalsExchange({
+      ...frontend,
+      activity: this.#activity,
+      clientCertificateEndMs: () => address.certificateExpiresAtMs,
+    });
     const node = new NodeService({
       ...service,
+      vitals: this.vitals,
       forwarder,
       kept,
       scheduler,
@@ -199,6 +217,7 @@ export class Frontend {
     this.forwarding.forwarder.tick(nowMs);
     this.#frontend.authority.tick(nowMs);
     this.#rootReset.tick(nowMs);
+    this.#activity.tick(nowMs);
     for (const protocol of this.#protocols) protocol.tick?.(nowMs);
   }
 

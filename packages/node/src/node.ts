@@ -77,7 +77,8 @@ export class Node implements RunningNode {
         if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);
       },
       onDataMessage: (peer, message) => {
-        if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
+        if ("poll" in message) this.#frontend.vitals.received(peer, message);
+        else if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
       },
       onConnectionLost: (peer) => {
         // An idle node ticks rarely. The lost peer may be the leader, so wake the ticker to start an election promptly.
@@ -139,7 +140,7 @@ export class Node implements RunningNode {
       serving: () => this.#servingNow(),
       whyNot: () => this.#whyNot(),
       status: async (hash) => forAnybody(await nodeStatus(this.#statusSource(), hash), this.#authority),
-      forwardLane: (member) => this.#transport.forwardLane(member),
+      peers: this.#transport,
       parts,
       onPage: httpRoutes({
         ...this.#statusSource(),

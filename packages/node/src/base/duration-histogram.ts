@@ -4,7 +4,7 @@ import type { Registry } from "prom-client";
 const BOUNDS_SECONDS = [
   0.00005, 0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10,
 ];
-const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
+export const BOUNDS_MS = BOUNDS_SECONDS.map((seconds) => seconds * 1000);
 
 /** A Prometheus histogram of durations. It uses a plain array for speed, because it runs on every write. */
 export class DurationHistogram {
@@ -13,6 +13,11 @@ export class DurationHistogram {
 
   get count(): number {
     return this.#counts.reduce((sum, inBucket) => sum + inBucket, 0);
+  }
+
+  /** A copy of the count in each bucket. Unlike Prometheus's buckets, these are not cumulative. */
+  get buckets(): number[] {
+    return Array.from(this.#counts);
   }
 
   observe(durationMs: number): void {

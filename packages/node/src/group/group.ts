@@ -198,7 +198,7 @@ export class Group {
   }
 
   /** Handles a non-Raft message: snapshot data (R23), a state hash, a survey (R29) or a clock reading (F11). */
-  dataMessage(from: ServerId, message: DataMessage): void {
+  dataMessage(from: ServerId, message: Exclude<DataMessage, { poll: number }>): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;
     else if ("sentMs" in message) this.time.received(from, message);

@@ -80,6 +80,11 @@ export class LaneConnection {
     return this.#up;
   }
 
+  /** Why the connection is down, or null if it is up or no attempt has failed yet. */
+  get lastError(): string | null {
+    return this.#lastWarning;
+  }
+
   dial(): void {
     this.#retryTimer = null;
     this.#wasRefused = false;

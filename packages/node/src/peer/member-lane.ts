@@ -38,6 +38,10 @@ export class MemberLane {
     return this.#serving !== null;
   }
 
+  get lastError(): string | null {
+    return this.#connections.get(this.#address)?.lastError ?? null;
+  }
+
   dial(): void {
     if (this.#closed) return;
     const wanted = this.#wanted();

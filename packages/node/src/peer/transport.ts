@@ -204,6 +204,10 @@ export class PeerTransport {
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
+  whyUnreachable(name: string): string | null {
+    return this.#links.get(name)?.lanes.control.lastError ?? null;
+  }
+
   /**
    * Returns the newest log format that a server supports, or null if the server is down. A server that is down may
    * come back as an older version.

@@ -15,7 +15,8 @@ import { snapshotRefusal } from "../auth/snapshot-guard.js";
 import type { Authenticator } from "../auth/authenticator.js";
 import { ClientState, Connection } from "./connection.js";
 import type { ConnectionOptions } from "./connection.js";
-import type { ServiceClient, ServiceConnection, ServiceData, Service } from "./service.js";
+import type { MemberVitals, ServiceClient, ServiceConnection, ServiceData, Service } from "./service.js";
+import type { VitalsExchange } from "./vitals/vitals-exchange.js";
 
 export interface NodeServiceOptions extends ConnectionOptions {
   readonly options: NodeOptions;
@@ -24,6 +25,7 @@ export interface NodeServiceOptions extends ConnectionOptions {
   /** Returns null before the cluster has formed and after this node has failed (W1). */
   readonly serving: () => Serving | null;
   readonly status: (hash: boolean | number) => Promise<NodeStatus>;
+  readonly vitals: VitalsExchange;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -81,6 +83,10 @@ export class NodeService implements Service {
 
   status(hash: boolean | number): Promise<NodeStatus> {
     return this.#parts.status(hash);
+  }
+
+  vitals(seconds: number): Promise<readonly MemberVitals[]> {
+    return this.#parts.vitals.gather(seconds);
   }
 
   async saveSnapshot(

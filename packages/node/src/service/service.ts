@@ -23,8 +23,9 @@ import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { LentRead } from "./reads/lent-read.js";
 import type { NodeStatus } from "./status.js";
+import type { MemberVitals } from "./vitals/vitals.js";
 
-export type { KeptAccount, Logger, NodeStatus, RequestRefusal };
+export type { KeptAccount, Logger, MemberVitals, NodeStatus, RequestRefusal };
 
 /** The current store and state machine. Do not keep them across event-loop turns: a snapshot may replace them (S10). */
 export type ServiceData = Pick<ServingData, "store" | "machine">;
@@ -53,6 +54,12 @@ export interface Service {
    * @param hash true to hash the whole store, or the revision at which to hash it.
    */
   status(hash: boolean | number): Promise<NodeStatus>;
+  /**
+   * Asks every member for its vitals, and resolves within half a second, with this node first. It needs no leader.
+   * Each call sends a message to every member, so share one call among many clients.
+   * @param seconds how far back the samples of activity should go. A member keeps ten minutes.
+   */
+  vitals(seconds: number): Promise<readonly MemberVitals[]>;
   /**
    * Passes a snapshot file to `write`, piece by piece. Resolves with null after the last piece, or with a refusal.
    * @throws the error of `write`, or an error if `write` stalls or the store fails.

@@ -49,6 +49,7 @@ export {
 } from "./relay.js";
 export { encodeStateHash, type StateHashMessage } from "./state-hash.js";
 export { encodeClockMessage, type ClockMessage } from "./clock.js";
+export { encodeVitalsMessage, type VitalsMessage } from "./vitals.js";
 export { encodeSurveyMessage, type SurveyMessage, type SurveyResponse } from "./survey.js";
 export {
   decodeDataMessage,

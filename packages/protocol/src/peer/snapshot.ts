@@ -11,6 +11,8 @@ import { STATE_HASH_CODE, stateHashFrom } from "./state-hash.js";
 import type { StateHashMessage } from "./state-hash.js";
 import { surveyFrom } from "./survey.js";
 import type { SurveyMessage } from "./survey.js";
+import { vitalsFrom } from "./vitals.js";
+import type { VitalsMessage } from "./vitals.js";
 
 /**
  * The messages of a snapshot transfer, which has its own connection (C5). Each carries the leader's term (R23) and a
@@ -39,7 +41,7 @@ export type SnapshotBody =
   | { readonly kind: "done" };
 
 /** Any message on the snapshot lane. */
-export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage | ClockMessage;
+export type DataMessage = SnapshotMessage | StateHashMessage | SurveyMessage | ClockMessage | VitalsMessage;
 
 const CODES = { fetch: 1, begin: 2, chunk: 3, ack: 4, done: 5 } as const;
 
@@ -66,7 +68,7 @@ function fieldsOf(message: SnapshotMessage): readonly unknown[] {
 export function decodeDataMessage(bytes: Buffer): DataMessage {
   const fields = unpackArray(bytes);
   if (fields[1] === STATE_HASH_CODE) return stateHashFrom(fields);
-  return surveyFrom(fields) ?? clockFrom(fields) ?? snapshotFrom(fields);
+  return surveyFrom(fields) ?? clockFrom(fields) ?? vitalsFrom(fields) ?? snapshotFrom(fields);
 }
 
 /** @throws {ProtocolError} if the message is malformed. */

@@ -34,6 +34,7 @@ export const simulatedProcess = {
   stdout: { isTTY: false },
   nextTick: process.nextTick.bind(process),
   once: (): void => undefined,
+  memoryUsage: { rss: (): number => 0 },
   constrainedMemory: (): number => 0,
   uptime: (): number => currentProcess().readClock() / 1000,
   cpuUsage: (): object => ({ user: Math.floor(currentProcess().ranMs * 1000), system: 0 }),

@@ -1,0 +1,104 @@
+import { performance } from "@raftkv/protocol/timers";
+import type { Timings } from "../../base/timings.js";
+import type { Group } from "../../group/group.js";
+import type { Mark, Sample } from "./vitals.js";
+
+const KEPT_SECONDS = 600;
+const MARKS_MAX = 100;
+
+export interface ActivitySource {
+  readonly name: string;
+  readonly timings: Pick<Timings, "read" | "write">;
+  readonly reads: () => number;
+  readonly group: () => Group | null;
+  readonly isDiskFull: () => boolean;
+}
+
+/** Remembers this node's last ten minutes. It reads existing counters once a second, so requests pay nothing for it. */
+export class Activity {
+  readonly #source: ActivitySource;
+  /** Seconds begin when those of the wall clock do, so that the samples of all members line up. */
+  readonly #originMs = Date.now() - performance.now();
+  readonly #samples: Sample[] = [];
+  readonly #marks: Mark[] = [];
+  #second: number;
+  #totals: Omit<Sample, "second"> = { reads: 0, writeTimes: [], readTimes: [] };
+  #leaderTerm: number | null = null;
+  #snapshots = 0;
+  #alarms: readonly string[] = [];
+
+  constructor(source: ActivitySource) {
+    this.#source = source;
+    this.#second = Math.floor(this.nowMs / 1000);
+    this.#mark("start", `${source.name} started`);
+  }
+
+  /** The time by which samples and marks are dated. Unlike the wall clock, it never jumps. */
+  get nowMs(): number {
+    return this.#originMs + performance.now();
+  }
+
+  tick(monotonicMs: number): void {
+    const second = Math.floor((this.#originMs + monotonicMs) / 1000);
+    if (second <= this.#second) return;
+    this.#sample();
+    this.#noticeEvents();
+    this.#second = second;
+    for (const list of [this.#samples, this.#marks])
+      while ((list[0]?.second ?? second) < second - KEPT_SECONDS) list.shift();
+  }
+
+  recent(seconds: number): { readonly samples: readonly Sample[]; readonly marks: readonly Mark[] } {
+    // A node gets no ticks before its cluster has formed, or after it has failed.
+    this.tick(performance.now());
+    const samples = this.#samples.filter(({ second }) => second >= this.#second - seconds);
+    return { samples, marks: [...this.#marks] };
+  }
+
+  #sample(): void {
+    const { reads, timings } = this.#source;
+    const before = this.#totals;
+    const now = { reads: reads(), writeTimes: timings.write.buckets, readTimes: timings.read.buckets };
+    this.#totals = now;
+    const sample = {
+      second: this.#second,
+      reads: now.reads - before.reads,
+      writeTimes: growth(before.writeTimes, now.writeTimes),
+      readTimes: growth(before.readTimes, now.readTimes),
+    };
+    if (sample.reads + sample.writeTimes.length + sample.readTimes.length > 0) this.#samples.push(sample);
+  }
+
+  #noticeEvents(): void {
+    const { isDiskFull, name } = this.#source;
+    const group = this.#source.group();
+    if (group === null) return;
+    const { leader } = group;
+    if (leader !== null && leader.term !== this.#leaderTerm) {
+      // The first leader that a follower hears from may have been elected long ago.
+      if (this.#leaderTerm !== null || group.leads)
+        this.#mark("election", `${leader.name} was elected in term ${leader.term}`);
+      this.#leaderTerm = leader.term;
+    }
+    const snapshots = group.data?.snapshots.counts.received ?? 0;
+    if (snapshots > this.#snapshots) this.#mark("snapshot", `${name} installed a snapshot`);
+    this.#snapshots = snapshots;
+    const alarms = [
+      isDiskFull() && "ran out of disk space",
+      group.healing?.isUnderWay === true && "found its store damaged",
+      (group.data?.hashChecks.state.alarm ?? null) !== null && "found that replicas differ",
+      group.time.alarm !== null && "found a wrong clock",
+    ].filter((alarm) => alarm !== false);
+    for (const alarm of alarms) if (!this.#alarms.includes(alarm)) this.#mark("alarm", `${name} ${alarm}`);
+    this.#alarms = alarms;
+  }
+
+  #mark(kind: Mark["kind"], text: string): void {
+    if (this.#marks.push({ second: this.#second, kind, text }) > MARKS_MAX) this.#marks.shift();
+  }
+}
+
+function growth(before: readonly number[], now: readonly number[]): number[] {
+  const counts = now.map((count, at) => count - (before[at] ?? 0));
+  return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);
+}

@@ -1,0 +1,149 @@
+import { CALENDAR_FORMAT } from "@raftkv/fsm";
+import { ProtocolError, encodeVitalsMessage } from "@raftkv/protocol";
+import type { VitalsMessage } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { serverId } from "raft-ts";
+import type { ServerId } from "raft-ts";
+import type { Authority } from "../../auth/authority.js";
+import { BOUNDS_MS } from "../../base/duration-histogram.js";
+import type { DiskSpace } from "../../data-dir/disk-space.js";
+import type { MemberRecord } from "../../data-dir/identity.js";
+import type { Group } from "../../group/group.js";
+import { FIRST_GROUP } from "../../group/open-group.js";
+import type { Serving } from "../../group/serving.js";
+import { errorOf } from "../../group/time/clock-readings.js";
+import type { Formation } from "../../peer/formation.js";
+import type { PeerTransport } from "../../peer/transport.js";
+import { forAnybody } from "../status.js";
+import type { NodeStatus } from "../status.js";
+import type { Activity } from "./activity.js";
+import type { MemberVitals, Vitals } from "./vitals.js";
+
+/** A member that is stopped or overloaded delays the others' vitals by this long. */
+const ANSWER_MS = 400;
+
+/** `wallMs` is the member's wall clock, and `nowMs` the clock of its samples and marks. */
+type Report = Vitals & { readonly wallMs: number; readonly nowMs: number };
+
+export interface VitalsExchangeOptions {
+  readonly activity: Activity;
+  readonly authority: Authority;
+  readonly formation: Formation;
+  readonly peers: Pick<PeerTransport, "accepted" | "logFormatOf" | "send" | "whyUnreachable">;
+  readonly space: Pick<DiskSpace, "hasSpare">;
+  readonly clientCertificateEndMs: () => number | null;
+  readonly group: () => Group | null;
+  readonly serving: () => Serving | null;
+  readonly whyNot: () => string;
+  readonly status: (hash: false) => Promise<NodeStatus>;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Asks the other members for their vitals, and answers their requests. Neither needs a leader or a majority. */
+export class VitalsExchange {
+  readonly #options: VitalsExchangeOptions;
+  readonly #waiting = new Map<number, (report: Report | null) => void>();
+  /** The numbers start at the wall clock, so that a response to this node's previous process matches no request. */
+  #lastPoll = Math.max(0, Math.floor(Date.now()));
+
+  constructor(options: VitalsExchangeOptions) {
+    this.#options = options;
+  }
+
+  gather(seconds: number): Promise<MemberVitals[]> {
+    const { members, record } = this.#options.formation;
+    const others = members.filter(({ name }) => name !== record.name);
+    const wanted = Math.min(Math.max(0, Math.ceil(seconds) || 0), Number.MAX_SAFE_INTEGER);
+    const askedMs = Date.now();
+    return Promise.all([
+      this.#report(wanted).then((report) => this.#answered(record.name, report, askedMs)),
+      ...others.map((member) => this.#ask(member, wanted)),
+    ]);
+  }
+
+  /** @throws if a response is malformed. The caller closes the connection (C6). */
+  received(from: ServerId, message: VitalsMessage): void {
+    const { group, poll } = message;
+    const { onFailed, peers } = this.#options;
+    if (message.kind === "vitalsResponse") this.#waiting.get(poll)?.(parseReport(message.json));
+    else
+      this.#report(message.seconds)
+        .then((report) => JSON.stringify(report))
+        .then((json) =>
+          peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
+        )
+        .catch(onFailed);
+  }
+
+  async #ask({ name, serverId: id }: MemberRecord, seconds: number): Promise<MemberVitals> {
+    const { peers } = this.#options;
+    const logFormat = id === null ? null : peers.logFormatOf(serverId(id));
+    if (id === null || logFormat === null)
+      return { name, state: "unreachable", reason: peers.whyUnreachable(name) };
+    // 0.1.0 and 0.2.0 would close the connection on receiving the request (F10).
+    if (logFormat < CALENDAR_FORMAT) return { name, state: "older" };
+    const poll = (this.#lastPoll += 1);
+    const askedMs = Date.now();
+    const report = await new Promise<Report | null>((resolve) => {
+      const timer = setTimeout(() => resolve(null), ANSWER_MS);
+      this.#waiting.set(poll, (answer) => {
+        clearTimeout(timer);
+        resolve(answer);
+      });
+      const request = encodeVitalsMessage({ kind: "vitalsRequest", group: FIRST_GROUP, poll, seconds });
+      peers.send(serverId(id), "snapshot", request);
+    });
+    this.#waiting.delete(poll);
+    return report === null ? { name, state: "late" } : this.#answered(name, report, askedMs);
+  }
+
+  #answered(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
+    const { authority } = this.#options;
+    // The member read its clocks at some time between the request and now, so only an offset beyond that is certain.
+    const aheadMs = (readMs: number): number =>
+      errorOf({ lowMs: readMs - Date.now(), highMs: readMs - askedMs }, 0);
+    const shift = Math.round(aheadMs(nowMs) / 1000);
+    const onOwnClock = <Dated extends { readonly second: number }>(list: readonly Dated[]) =>
+      shift === 0 ? list : list.map((dated) => ({ ...dated, second: dated.second - shift }));
+    return {
+      name,
+      state: "answered",
+      clockAheadMs: aheadMs(wallMs),
+      vitals: {
+        ...vitals,
+        // A member that lags may not know yet that authentication is on (A3).
+        status: forAnybody(vitals.status, authority),
+        whyNotServing: vitals.whyNotServing && authority.forAnybody(vitals.whyNotServing),
+        samples: onOwnClock(vitals.samples),
+        marks: onOwnClock(vitals.marks),
+      },
+    };
+  }
+
+  async #report(seconds: number): Promise<Report> {
+    const { activity, clientCertificateEndMs, group, peers, serving, space, status, whyNot } = this.#options;
+    return {
+      status: await status(false),
+      whyNotServing: serving() === null ? whyNot() : null,
+      members: group()?.members.list() ?? [],
+      memoryBytes: process.memoryUsage.rss(),
+      logBytes: serving()?.log.stats().bytes ?? null,
+      isDiskLow: !space.hasSpare,
+      certificatesEndMs: { client: clientCertificateEndMs(), peer: peers.accepted.certificateExpiresAtMs },
+      boundsMs: BOUNDS_MS,
+      ...activity.recent(seconds),
+      wallMs: Date.now(),
+      nowMs: activity.nowMs,
+    };
+  }
+}
+
+/** Checks only the outline, because the sender is a member, and a later version may add fields. */
+function parseReport(json: string): Report {
+  const report = JSON.parse(json) as Partial<Report> | null;
+  const { boundsMs, marks, members, nowMs, samples, status, wallMs } = report ?? {};
+  const hasLists = [boundsMs, marks, members, samples].every((list) => Array.isArray(list));
+  if (hasLists && typeof status?.name === "string" && typeof nowMs === "number" && typeof wallMs === "number")
+    return report as Report;
+  throw new ProtocolError("a member's vitals lack a field");
+}

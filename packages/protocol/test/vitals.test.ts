@@ -1,0 +1,22 @@
+import { ProtocolError, decodeDataMessage, encodeVitalsMessage } from "@raftkv/protocol";
+import type { VitalsMessage } from "@raftkv/protocol";
+import { expect } from "chai";
+
+const group = 0 as VitalsMessage["group"];
+
+describe("the messages about vitals", () => {
+  for (const [hex, message] of [
+    ["94000b073c", { kind: "vitalsRequest", group, poll: 7, seconds: 60 }],
+    ["94000c07a27b7d", { kind: "vitalsResponse", group, poll: 7, json: "{}" }],
+  ] as const) {
+    it(`write and read a ${message.kind} as the protocol's page says`, () => {
+      expect(Buffer.from(encodeVitalsMessage(message)).toString("hex")).to.equal(hex);
+      expect(decodeDataMessage(Buffer.from(hex, "hex"))).to.deep.equal(message);
+    });
+  }
+
+  it("are malformed with a missing field, or with one of the wrong type (C6)", () => {
+    for (const hex of ["93000b07", "94000b07a0", "94000c073c"])
+      expect(() => decodeDataMessage(Buffer.from(hex, "hex")), hex).to.throw(ProtocolError);
+  });
+});
