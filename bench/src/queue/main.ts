@@ -26,8 +26,9 @@ interface Round {
   /** The time from the start of the worker until its first job, and from then until the end of its last. */
   readonly startSeconds: number;
   readonly workSeconds: number;
-  /** The writes that the cluster was sent, including those for leases and for reading the time. */
-  readonly writes: number;
+  /** The writes that the cluster was sent in each phase, including those for leases and for reading the time. */
+  readonly addWrites: number;
+  readonly workWrites: number;
 }
 
 function withClient(
@@ -91,12 +92,14 @@ async function round(
   const [writes, beganMs] = [await writesOf(endpoints), performance.now()];
   await repeat(jobs, HANDLERS, () => side.add(DATA));
   const addedMs = performance.now();
+  const [writesAfterAdds, startedMs] = [await writesOf(endpoints), performance.now()];
   const [firstMs, endMs] = await drain(turns, [side], jobs);
   return {
     addSeconds: (addedMs - beganMs) / 1000,
-    startSeconds: (firstMs - addedMs) / 1000,
+    startSeconds: (firstMs - startedMs) / 1000,
     workSeconds: (endMs - firstMs) / 1000,
-    writes: (await writesOf(endpoints)) - writes,
+    addWrites: writesAfterAdds - writes,
+    workWrites: (await writesOf(endpoints)) - writesAfterAdds,
   };
 }
 
@@ -117,7 +120,7 @@ async function compare(
   const rows = [...found].map(([side, all]) => {
     const of = (figure: (one: Round, first: Round) => number): number =>
       median(all.map((one, at) => figure(one, base[at] ?? one)));
-    const writes = of((one) => one.writes / jobs);
+    const writes = [of((one) => one.addWrites / jobs), of((one) => one.workWrites / jobs)];
     return [
       side.title,
       rate(of((one) => jobs / one.addSeconds)),
@@ -126,13 +129,13 @@ async function compare(
       rate(of((one) => jobs / (one.addSeconds + one.workSeconds))),
       times(of((one, first) => (first.addSeconds + first.workSeconds) / (one.addSeconds + one.workSeconds))),
       millis(of((one) => one.startSeconds * 1e6)),
-      writes < 1 ? "-" : writes.toFixed(3),
+      ...writes.map((each) => (each === 0 ? "-" : each.toFixed(3))),
     ];
   });
   const rates = ["added a second", "worked a second", "of the first", "added and worked", "of the first"];
   return {
     title: `${title}, ${rate(jobs)} jobs a round`,
-    head: ["queue", ...rates, "first job ms", "transactions a job"],
+    head: ["queue", ...rates, "first job ms", "transactions an add", "a worked job"],
     rows,
   };
 }
@@ -172,7 +175,9 @@ const long: Part = {
       await fill(client, delayed, count, { delayMs: DAY_MS });
       await fill(client, finished, count);
       const behind = ourSide(`behind ${rate(count)} finished`, finished);
-      await drain(turns, [behind], count);
+      // Many handlers make large transactions, which shortens the preparation.
+      const work = (handler: () => void) => finished.work(handler, { concurrency: 1_000 });
+      await drain(turns, [{ ...behind, work }], count);
       const sides = [
         ourSide("new", client.queue("new")),
         behind,

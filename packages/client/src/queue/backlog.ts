@@ -1,147 +1,165 @@
+import { get } from "../operations.js";
 import type { RequestOptions } from "../options/options.js";
 import type { WatchEvent } from "../watch/event-batch.js";
+import type { Claim, Claims } from "./claims.js";
+import { found } from "./context.js";
 import type { QueueContext } from "./context.js";
-import { dueMsOf, endOf, idOf } from "./layout.js";
+import { dueMsOf, endOf, entryOf, isEntryName, nameOf } from "./layout.js";
+import type { Entry } from "./layout.js";
 
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
 
-/** A job that nothing held at `revision`. */
-export interface Candidate {
-  readonly entry: string;
-  readonly id: string;
-  readonly revision: number;
-  /** The revision at which the entry was last written, or null if the job has returned and this is not known. */
-  readonly modRevision: number | null;
-}
-
-interface Change {
-  readonly entry: string;
-  readonly isFree: boolean;
-  readonly revision: number;
-  readonly modRevision: number | null;
+interface Page {
+  readonly cursor: string | null;
+  readonly entries: readonly Entry[];
 }
 
 /**
- * A worker's view of the first jobs that nobody holds. The entries before the cursor have been read once, and the watch
- * keeps them up to date, so a job that appears behind the cursor is not missed. Each read goes on from the cursor, and
- * therefore never passes the deleted keys of finished jobs a second time.
+ * A worker's view of the first entries that no claim lists. The entries before the cursor have been read once, and the
+ * watch keeps them up to date, so a job that appears behind the cursor is not missed. Each read goes on from the cursor,
+ * and therefore never passes the deleted keys of finished jobs a second time. A page may be ahead of the watch, whose
+ * older events then undo and redo its changes.
  */
 export class Backlog {
   readonly #context: QueueContext;
+  readonly #claims: Claims;
   /** The free entries before the cursor, in order. */
-  #free: Candidate[] = [];
+  #free: Entry[] = [];
   /** The first entry that has not been read, or null if all have been. */
   #cursor: string | null = "";
-  /** The watch may lag behind this page, whose entries its older events must not change. */
-  #lastPage = { from: "", revision: 0 };
-  /** The changes beyond the cursor that arrive while a page is being read. It is null at other times. */
-  #early: Change[] | null = null;
+  /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
+  readonly #released = new Set<string>();
+  /** The events that arrive during a read, which may not reflect them. It is null at other times. */
+  #missed: WatchEvent<string>[] | null = null;
 
-  constructor(context: QueueContext) {
+  constructor(context: QueueContext, claims: Claims) {
     this.#context = context;
+    this.#claims = claims;
   }
 
   /** The time at which the next job may be due, or null if no job is left. */
   get nextDueMs(): number | null {
-    const next = this.#free[0]?.entry ?? this.#cursor;
+    const next = this.#free[0]?.name ?? this.#cursor;
     return next === null ? null : dueMsOf(next);
   }
 
-  /** Returns whether fewer than `wanted` jobs are in view although more may be due. */
-  needsPage(wanted: number, nowMs: number): boolean {
-    if (this.#cursor === null || this.#early !== null) return false;
-    return this.#free.length < wanted && dueMsOf(this.#cursor) <= nowMs;
+  /** Returns whether a delay has ended, or fewer than `wanted` jobs are in view although more may be due. */
+  needsRead(wanted: number, nowMs: number): boolean {
+    if (this.#missed !== null) return false;
+    if (this.#released.size > 0) return true;
+    return this.#cursor !== null && this.#free.length < wanted && dueMsOf(this.#cursor) <= nowMs;
   }
 
   countDue(nowMs: number): number {
-    return this.#search(({ entry }) => dueMsOf(entry) <= nowMs);
+    return this.#search(({ name }) => dueMsOf(name) <= nowMs);
   }
 
   /** Takes `count` jobs out of the view, chosen at random among the first `among`, and returns them in order. */
-  take(count: number, among: number): Candidate[] {
+  take(count: number, among: number): Entry[] {
     if (count >= among) return this.#free.splice(0, among);
-    const [taken, left]: [Candidate[], Candidate[]] = [[], []];
-    for (const [at, candidate] of this.#free.slice(0, among).entries())
-      (Math.random() * (among - at) < count - taken.length ? taken : left).push(candidate);
+    const [taken, left]: [Entry[], Entry[]] = [[], []];
+    for (const [at, entry] of this.#free.slice(0, among).entries())
+      (Math.random() * (among - at) < count - taken.length ? taken : left).push(entry);
     this.#free.splice(0, among, ...left);
     return taken;
   }
 
-  /** Applies the events of one revision. */
+  /** Takes the entries that a new claim lists out of the view. */
+  claimed({ versions }: Claim): void {
+    for (const version of versions) {
+      const at = this.#positionOf(nameOf(version));
+      if (this.#free[at]?.version === version) this.#free.splice(at, 1);
+    }
+  }
+
+  /** Applies the events of whole revisions. */
   apply(events: readonly WatchEvent<string>[]): void {
-    const { claim, delay, due } = this.#context.layout;
-    const changes = new Map<string, Change>();
-    for (const { key, kind, revision } of events) {
-      const prefix = key.startsWith(due) ? due : key.startsWith(claim) ? claim : delay;
-      if (!key.startsWith(prefix)) continue;
-      const entry = key.slice(prefix.length);
-      // A job is freed by the put of its entry or the deletion of what held it, unless the same revision also holds it.
-      const isFree = (prefix === due) === (kind === "put") && changes.get(entry)?.isFree !== false;
-      changes.set(entry, { entry, isFree, revision, modRevision: prefix === due ? revision : null });
+    const { delay, due } = this.#context.layout;
+    for (const event of events) {
+      this.#missed?.push(event);
+      const { key, kv } = event;
+      if (!key.startsWith(due)) continue;
+      const name = key.slice(due.length);
+      if (this.#isRead(name)) this.#set(name, kv === null ? null : entryOf(name, kv));
     }
-    for (const change of changes.values()) this.#change(change);
-    if (this.#early === null && this.#free.length > WINDOW_ENTRIES_MAX)
-      this.#cursor = (this.#free.splice(WINDOW_ENTRIES_MAX / 2)[0] as Candidate).entry;
+    // The delays come second, because an entry and the key that holds it back are written at the same revision.
+    for (const { key, kind } of events) {
+      const name = key.startsWith(delay) ? key.slice(delay.length) : null;
+      if (name === null || !this.#isRead(name)) continue;
+      if (kind === "put") this.#set(name, null);
+      else this.#released.add(name);
+    }
+    if (this.#missed === null && this.#free.length > WINDOW_ENTRIES_MAX)
+      this.#cursor = (this.#free.splice(WINDOW_ENTRIES_MAX / 2)[0] as Entry).name;
   }
 
-  /** Reads the next entries. The watch must have started. */
-  async readPage(options: RequestOptions): Promise<void> {
-    const { client, layout } = this.#context;
-    const from = this.#cursor ?? "";
-    const early: Change[] = [];
-    this.#early = early;
-    try {
-      const range = { start: layout.due + from, end: endOf(layout.due) };
-      const page = await client.getRange(range, { ...options, keysOnly: true, limit: PAGE_ENTRIES });
-      const entries = page.entries.map(({ key }) => key.slice(layout.due.length));
-      const held = await this.#readHeld(entries, options);
-      const { revision } = page;
-      for (const [at, entry] of entries.entries()) {
-        const [id, modRevision] = [idOf(entry), page.entries[at]?.modRevision ?? null];
-        if (id !== null && !held.has(entry)) this.#free.push({ entry, id, revision, modRevision });
-      }
-      this.#cursor = page.more ? `${entries.at(-1) ?? from}\0` : null;
-      this.#lastPage = { from, revision };
-    } finally {
-      this.#early = null;
-    }
-    for (const change of early) this.#change(change);
+  /** Reads the entries whose delay has ended, or else the next page. */
+  async read(options: RequestOptions): Promise<void> {
+    const missed: WatchEvent<string>[] = [];
+    this.#missed = missed;
+    const released = [...this.#released].slice(0, PAGE_ENTRIES);
+    const reading = released.length > 0 ? this.#readAgain(released, options) : this.#readPage(options);
+    const { cursor, entries } = await reading.catch((error: unknown) => {
+      this.#missed = null;
+      throw error;
+    });
+    this.#missed = null;
+    this.#cursor = cursor;
+    for (const name of released) this.#released.delete(name);
+    for (const entry of entries) if (this.#isRead(entry.name)) this.#set(entry.name, entry);
+    this.apply(missed);
   }
 
-  /** These reads may see a later revision than the page, because the watch reports whatever happened in between. */
-  async #readHeld(entries: readonly string[], options: RequestOptions): Promise<Set<string>> {
+  async #readPage(options: RequestOptions): Promise<Page> {
     const { client, layout } = this.#context;
-    const held = new Set<string>();
-    const read = async (prefix: string): Promise<void> => {
-      const range = { start: prefix + entries[0], end: `${prefix}${entries.at(-1)}\0` };
-      for (const { key } of (await client.getRange(range, { ...options, keysOnly: true })).entries)
-        held.add(key.slice(prefix.length));
+    const range = { start: layout.due + (this.#cursor ?? ""), end: endOf(layout.due) };
+    const page = await client.getRange(range, { ...options, limit: PAGE_ENTRIES });
+    const all = page.entries.map((kv) => entryOf(kv.key.slice(layout.due.length), kv));
+    const [first, last] = [all[0]?.name, all.at(-1)?.name];
+    if (first === undefined) return { cursor: null, entries: [] };
+    // This read may see a later revision than the page, because the watch reports whatever happened in between.
+    const delays = { start: layout.delay + first, end: `${layout.delay}${last}\0` };
+    const delayed = new Set((await client.getRange(delays, options)).entries.map(({ key }) => key));
+    const entries = delayed.size === 0 ? all : all.filter(({ name }) => !delayed.has(layout.delay + name));
+    return { cursor: page.more ? `${last}\0` : null, entries };
+  }
+
+  async #readAgain(names: readonly string[], options: RequestOptions): Promise<Page> {
+    const { client, layout } = this.#context;
+    const read = async (name: string): Promise<Entry[]> => {
+      const both = client.txn().then(get(layout.due + name), get(layout.delay + name));
+      const [kv = null, delay] = (await both.commit(options)).results.map(found);
+      return kv === null || delay !== null ? [] : [entryOf(name, kv)];
     };
-    if (entries.length > 0) await Promise.all([layout.claim, layout.delay].map(read));
-    return held;
+    return { cursor: this.#cursor, entries: (await Promise.all(names.map(read))).flat() };
   }
 
-  #change(change: Change): void {
-    const { entry, isFree, modRevision, revision } = change;
-    if (this.#cursor !== null && entry >= this.#cursor) {
-      this.#early?.push(change);
-      return;
-    }
-    if (revision <= this.#lastPage.revision && entry >= this.#lastPage.from) return;
-    const at = this.#search((other) => other.entry < entry);
-    const present = this.#free[at]?.entry === entry ? 1 : 0;
-    const id = isFree ? idOf(entry) : null;
-    if (id !== null) this.#free.splice(at, present, { entry, id, revision, modRevision });
+  #isRead(name: string): boolean {
+    return this.#cursor === null || name < this.#cursor;
+  }
+
+  #set(name: string, entry: Entry | null): void {
+    const at = this.#positionOf(name);
+    const present = this.#free[at]?.name === name ? 1 : 0;
+    const isFree = entry !== null && isEntryName(name) && this.#claims.holderOf(entry.version) === null;
+    if (isFree) this.#free.splice(at, present, entry);
     else if (present === 1) this.#free.splice(at, 1);
   }
 
-  /** Returns the number of leading candidates for which `isBefore` holds. */
-  #search(isBefore: (candidate: Candidate) => boolean): number {
+  #positionOf(name: string): number {
+    // Most changes concern an end of the view: pages and new jobs come last, and claimed jobs came first.
+    if (name <= (this.#free[0]?.name ?? name)) return 0;
+    if (name > (this.#free.at(-1) as Entry).name) return this.#free.length;
+    return this.#search((other) => other.name < name);
+  }
+
+  /** Returns the number of leading entries for which `isBefore` holds. */
+  #search(isBefore: (entry: Entry) => boolean): number {
     let [low, high] = [0, this.#free.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (isBefore(this.#free[middle] as Candidate)) low = middle + 1;
+      if (isBefore(this.#free[middle] as Entry)) low = middle + 1;
       else high = middle;
     }
     return low;

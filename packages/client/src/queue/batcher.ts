@@ -1,33 +1,34 @@
-import { DEFAULT_LIMITS } from "@raftkv/protocol";
-import type { RaftKvError, TxnOp } from "@raftkv/protocol";
+import { RaftKvError } from "@raftkv/protocol";
+import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
+import { compare } from "../operations.js";
 import type { Operation, OperationResult } from "../operations.js";
 import { pause } from "../recipes/waiting-line.js";
-import { toOperation } from "../txn.js";
-import type { Txn } from "../txn.js";
 import type { QueueContext } from "./context.js";
 
-/** The claim or the end of one job, as a nested transaction. Its compares must make it safe to send twice. */
+/** One operation of a shift, such as a claim or the end of a job. It must be safe to send twice. */
 export interface Step {
-  /** `isInDoubt` says that an earlier copy of the step may have been applied. */
-  readonly build: (isInDoubt: boolean) => Txn;
+  readonly operation: Operation;
   /** The keys that another step might use too. Each maps to true if this step writes it. */
-  readonly keys: ReadonlyMap<string, boolean>;
+  readonly keys?: ReadonlyMap<string, boolean> | undefined;
   /** If this returns true after a failed try, the step is rejected instead of being sent again. */
-  readonly isNeedless?: () => boolean;
-}
-
-export interface StepResult {
-  readonly revision: number;
-  readonly succeeded: boolean;
-  readonly results: readonly OperationResult[];
+  readonly isNeedless?: (mayHaveBeenApplied: boolean) => boolean;
 }
 
 interface Pending {
   readonly step: Step;
-  operation: Operation;
-  readonly resolve: (result: StepResult) => void;
+  mayHaveBeenApplied: boolean;
+  readonly resolve: (result: OperationResult) => void;
   readonly reject: (error: unknown) => void;
+}
+
+interface Owner {
+  /** The shift's key under `claimer`. */
+  readonly key: string;
+  readonly signal: AbortSignal;
+  readonly report: (error: unknown) => void;
+  /** Ends the shift, which aborts `signal`. */
+  readonly abandon: (reason: unknown) => void;
 }
 
 interface Batch {
@@ -41,73 +42,88 @@ export function isOutage(error: unknown): boolean {
   return retryable === true || outcomeKnown === false;
 }
 
-/** Commits the steps of one event-loop turn in as few transactions as possible, and retries them through an outage. */
+export function leaseEnded(): RaftKvError {
+  return new RaftKvError("LEASE_NOT_FOUND", "the worker's lease has ended");
+}
+
+/**
+ * Commits the steps of one event-loop turn in as few transactions as possible, and retries them through an outage.
+ * Every transaction checks that the shift's lease still holds its claims (C15).
+ */
 export class Batcher {
   readonly #context: QueueContext;
-  readonly #signal: AbortSignal;
-  readonly #report: (error: unknown) => void;
+  readonly #owner: Owner;
+  readonly #isAlive: Compare;
   #pending: Pending[] = [];
 
-  constructor(context: QueueContext, signal: AbortSignal, report: (error: unknown) => void) {
+  constructor(context: QueueContext, owner: Owner) {
     this.#context = context;
-    this.#signal = signal;
-    this.#report = report;
+    this.#owner = owner;
+    this.#isAlive = compare(owner.key).version.greaterThan(0);
   }
 
-  /** Rejects if the cluster refuses this very step, if the step has become needless, or if the signal aborts. */
-  commit(step: Step): Promise<StepResult> {
+  /** Rejects if the cluster refuses this very step, if the step has become needless, or if the shift ends. */
+  commit(step: Step): Promise<OperationResult> {
     return new Promise((resolve, reject) => {
-      this.#pending.push({ step, operation: toOperation(step.build(false)), resolve, reject });
+      this.#pending.push({ step, mayHaveBeenApplied: false, resolve, reject });
       if (this.#pending.length === 1) setImmediate(() => this.#flush());
     });
   }
 
   #flush(): void {
-    const operationsMax = (this.#context.limits() ?? DEFAULT_LIMITS).operationsInTxn;
+    const operationsMax = this.#context.limits().operationsInTxn;
     const batches: Batch[] = [];
     for (const pending of this.#pending.splice(0)) {
-      const { keys } = pending.step;
-      const operations = weightOf(pending.operation.op);
+      const { keys, operation } = pending.step;
+      const operations = weightOf(operation.op);
       // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
       const fits = (other: Batch): boolean =>
         other.operations + operations <= operationsMax &&
-        ![...keys.keys()].some((key) => other.written.has(key));
+        (keys === undefined || ![...keys.keys()].some((key) => other.written.has(key)));
       let batch = batches.find(fits);
-      if (batch === undefined) batches.push((batch = { members: [], written: new Set(), operations: 0 }));
+      if (batch === undefined) batches.push((batch = { members: [], written: new Set(), operations: 1 }));
       batch.members.push(pending);
       batch.operations += operations;
-      for (const [key, isWritten] of keys) if (isWritten) batch.written.add(key);
+      for (const [key, isWritten] of keys ?? []) if (isWritten) batch.written.add(key);
     }
     for (const { members } of batches) void this.#send(members, 0);
   }
 
   async #send(members: readonly Pending[], tries: number): Promise<void> {
+    const { abandon, signal } = this.#owner;
     try {
       // The short pause ignores the signal, because Node.js warns when many batches listen to it.
       if (tries > 0) await pause(tries, null);
-      const all = this.#context.client.txn().then(...members.map(({ operation }) => operation));
-      const { results, revision } = await all.commit({ signal: this.#signal });
-      for (const [at, result] of results.entries())
-        if (result.kind === "txn")
-          members[at]?.resolve({ revision, succeeded: result.succeeded, results: result.results });
+      const operations = members.map(({ step }) => step.operation);
+      const all = this.#context.client
+        .txn()
+        .if(this.#isAlive)
+        .then(...operations);
+      const { results, succeeded } = await all.commit({ signal });
+      if (!succeeded) {
+        abandon(leaseEnded());
+        signal.throwIfAborted();
+      }
+      for (const [at, result] of results.entries()) members[at]?.resolve(result);
     } catch (error) {
       this.#failed(members, tries, error);
     }
   }
 
   #failed(members: readonly Pending[], tries: number, error: unknown): void {
-    if (this.#signal.aborted) {
-      for (const { reject } of members) reject(this.#signal.reason);
+    const { report, signal } = this.#owner;
+    if (signal.aborted) {
+      for (const { reject } of members) reject(signal.reason);
     } else if (isOutage(error)) {
-      this.#report(error);
-      if (!(error as RaftKvError).outcomeKnown)
-        for (const member of members) member.operation = toOperation(member.step.build(true));
-      const isFull = (error as RaftKvError).code === "NO_SPACE";
+      report(error);
+      const { code, outcomeKnown } = error as RaftKvError;
       // A full disk still takes deletes, so the steps that store nothing are sent apart from the others.
       const [storing, others]: [Pending[], Pending[]] = [[], []];
       for (const member of members) {
-        if (member.step.isNeedless?.() === true) member.reject(error);
-        else (isFull && stores(member.operation.op) ? storing : others).push(member);
+        const { isNeedless, operation } = member.step;
+        member.mayHaveBeenApplied ||= !outcomeKnown;
+        if (isNeedless?.(member.mayHaveBeenApplied) === true) member.reject(error);
+        else (code === "NO_SPACE" && stores(operation.op) ? storing : others).push(member);
       }
       for (const part of [others, storing]) if (part.length > 0) void this.#send(part, tries + 1);
     } else if (members.length === 1) {

@@ -1,8 +1,9 @@
+import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options/options.js";
 import type { Stream } from "../stream/stream.js";
-import { placeOf } from "./layout.js";
+import { entryName } from "./layout.js";
 
 const FRESH_MS = 30_000;
 /** A slow reply gives an inexact reading, which is therefore replaced soon. */
@@ -29,6 +30,7 @@ interface Reading {
  */
 export class ClusterClock {
   readonly #stream: Stream<string>;
+  readonly #tag = randomBytes(8).toString("hex");
   #reading: Reading | null = null;
   #pending: Promise<void> | null = null;
   #order = 0;
@@ -55,16 +57,16 @@ export class ClusterClock {
     return Math.ceil(this.#reading.clusterMs + 1 + (performance.now() - this.#reading.sentAt) * (1 + DRIFT));
   }
 
-  /** Returns the place of a job that is due after `delayMs`. With a stale reading, the place may be too early. */
-  placeAfter(delayMs: number): string {
+  /** Returns a new name for an entry that is due after `delayMs`. With a stale reading, its time may be too early. */
+  nameAfter(delayMs: number): string {
     const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
-    return this.placeAt(nowMs + delayMs);
+    return this.nameAt(nowMs + delayMs);
   }
 
-  placeAt(dueMs: number): string {
+  nameAt(dueMs: number): string {
     // The wall clock only orders jobs that are due at the same time.
     this.#order = Math.max(this.#order + 1, Date.now() * 1000);
-    return placeOf(dueMs, this.#order);
+    return entryName(dueMs, this.#order, this.#tag);
   }
 
   /** Takes a reading unless the last one is fresh. Concurrent callers share one request. */

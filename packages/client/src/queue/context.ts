@@ -1,8 +1,10 @@
+import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
+import type { Bytes } from "../bytes.js";
 import type { Range } from "../key-range.js";
 import type { KeyValue } from "../key-value.js";
-import type { OperationResult } from "../operations.js";
-import type { GetOptions } from "../options/options.js";
+import type { OperationResult, PutFields } from "../operations.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../stream/stream-context.js";
@@ -12,6 +14,7 @@ import { Layout } from "./layout.js";
 
 /** The public `Client` methods on which queues are built. */
 export interface QueueClient extends RecipeClient {
+  put(key: string, value: Bytes, options?: PutFields & RequestOptions): Promise<unknown>;
   count(keys: Range, options?: GetOptions): Promise<number>;
   stream(name: string): Stream<string>;
 }
@@ -23,7 +26,7 @@ export interface QueueContext {
   readonly layout: Layout;
   readonly clock: ClusterClock;
   readonly stm: StmContext;
-  readonly limits: () => Limits | null;
+  readonly limits: () => Limits;
 }
 
 const CLOCKS_MAX = 1_000;
@@ -41,7 +44,7 @@ export function queueContext(
   if (clocks.size > CLOCKS_MAX) clocks.clear();
   const clock = clocks.get(stm.prefix + layout.time) ?? new ClusterClock(client.stream(layout.time));
   clocks.set(stm.prefix + layout.time, clock);
-  return { name, client, layout, clock, stm, limits };
+  return { name, client, layout, clock, stm, limits: () => limits() ?? DEFAULT_LIMITS };
 }
 
 /** Returns the key that a `get` in a transaction has found. */

@@ -1,20 +1,20 @@
 // Reads and changes a queue from outside of its workers.
 import type { RaftKvError } from "@raftkv/protocol";
-import type { KeyValue } from "../key-value.js";
 import { compare, del, get, put } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
-import type { RequestOptions } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
+import type { RangeOptions } from "../range-query.js";
 import { pause, requestOptionsOf } from "../recipes/waiting-line.js";
 import { waitWithin } from "../requests/wait-within.js";
 import { txn } from "../txn.js";
 import { decodeJson } from "../values/schema.js";
 import { isOutage } from "./batcher.js";
+import { Claims, readVersions } from "./claims.js";
 import { found } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
-import { QUEUES_PREFIX, damagedJob, decodeDeath, decodeJob, dueText } from "./layout.js";
-import { encodeJob, endOf, entryOf, idOf } from "./layout.js";
-import type { Death, Layout } from "./layout.js";
+import { QUEUES_PREFIX, damagedJob, decodeJob, dueText, encodeJob, endOf } from "./layout.js";
+import type { Layout, StoredJob } from "./layout.js";
 
 export interface QueueCounts {
   /** The jobs that are due and have no worker yet. */
@@ -25,15 +25,19 @@ export interface QueueCounts {
   readonly dead: number;
 }
 
-export interface DeadJob extends Death {
+export interface DeadJob {
   readonly id: string;
+  /** The number of attempts that were made. */
+  readonly attempts: number;
+  readonly error: string;
+  readonly diedAtMs: number;
   /** The schema has not checked this data, since it may be what the job died of. It is undefined if it is not JSON. */
   readonly data: unknown;
 }
 
 const DEAD_PAGE = 32;
 /** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
-const REMOVAL_OPERATIONS = 6;
+const REMOVAL_OPERATIONS = 7;
 const PURGE_PAGE = 128;
 
 /** Refreshes the clock. Other callers share the request, so the options only limit this caller's wait. */
@@ -89,18 +93,20 @@ export async function countJobs(context: QueueContext, options: RequestOptions):
     { start: layout.due, end: layout.due + next },
     { start: layout.due + next, end: endOf(layout.due) },
     { start: layout.delay, end: layout.delay + next },
-    { start: layout.claim, end: layout.claim + next },
-    { start: layout.claim + next, end: endOf(layout.claim) },
     { prefix: layout.dead },
   ];
-  const { revision } = await client.txn().then(get(layout.due)).commit(options);
-  const counts = await Promise.all(ranges.map((range) => client.count(range, { ...options, revision })));
+  const claims = await Claims.read(context, options);
+  const then = { ...options, revision: claims.revision };
+  const [[due = 0, later = 0, held = 0, dead = 0], active] = await Promise.all([
+    Promise.all(ranges.map((range) => client.count(range, then))),
+    readVersions(context, claims.heldByLiveShifts(), then),
+  ]);
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
-  const [due = 0, later = 0, held = 0, claimed = 0, claimedEarly = 0, dead = 0] = counts;
+  const early = active.filter(({ name }) => name >= next).length;
   return {
-    waiting: due - held - claimed,
-    delayed: later + held - claimedEarly,
-    active: claimed + claimedEarly,
+    waiting: due - held - (active.length - early),
+    delayed: later + held - early,
+    active: active.length,
     dead,
   };
 }
@@ -120,21 +126,26 @@ async function timeOrOwn(context: QueueContext, options: RequestOptions): Promis
 export async function* listDeadJobs(context: QueueContext, options: RequestOptions): AsyncGenerator<DeadJob> {
   const { client, layout } = context;
   for await (const { entries, revision } of pages(client, layout.dead, { ...options, limit: DEAD_PAGE })) {
-    const idOfKey = ({ key }: KeyValue<string>): string => key.slice(layout.dead.length);
-    const reads = entries.map((kv) => client.get(layout.job + idOfKey(kv), { ...options, revision }));
-    const jobs = await Promise.all(reads);
-    yield* entries.map((kv, at) => ({
-      id: idOfKey(kv),
-      data: dataOf(jobs[at] ?? null),
-      ...decodeDeath(kv.value),
-    }));
+    const reads = entries.map(async ({ key, value }): Promise<DeadJob> => {
+      const [id, job] = [key.slice(layout.dead.length), decodeJob(value)];
+      const data = await dataOf(context, id, job, { ...options, revision });
+      const error = job.error ?? "the error is not known";
+      return { id, data, attempts: job.failed, error, diedAtMs: job.diedAtMs ?? 0 };
+    });
+    yield* await Promise.all(reads);
   }
 }
 
-function dataOf(kv: KeyValue | null): unknown {
-  const data = kv === null ? undefined : decodeJob(kv.value)?.data;
+/** Resolves with undefined if the data is missing or is not JSON. */
+async function dataOf(
+  { client, layout }: QueueContext,
+  id: string,
+  { data }: StoredJob,
+  options: GetOptions,
+): Promise<unknown> {
+  const payload = data.length === 0 ? await client.get(layout.payload + id, options) : null;
   try {
-    return data === undefined ? undefined : decodeJson(data, null);
+    return decodeJson(payload?.value ?? data, null);
   } catch {
     return undefined;
   }
@@ -142,20 +153,20 @@ function dataOf(kv: KeyValue | null): unknown {
 
 export async function retryJob(context: QueueContext, id: string, options: RequestOptions): Promise<boolean> {
   const { client, clock, layout } = context;
-  const [jobKey, deadKey] = [layout.job + id, layout.dead + id];
+  const deadKey = layout.dead + id;
   for (;;) {
-    const { results } = await client.txn().then(get(jobKey), get(deadKey)).commit(options);
-    const [kv, death] = [found(results[0]), found(results[1])];
-    if (death === null) return false;
-    const job = kv === null ? null : decodeJob(kv.value);
-    if (job === null) throw damagedJob(id);
+    const { results, revision } = await client.txn().then(get(deadKey)).commit(options);
+    const kv = found(results[0]);
+    if (kv === null) return false;
+    const job = decodeJob(kv.value);
+    if ((await dataOf(context, id, job, { ...options, revision })) === undefined) throw damagedJob(id);
     await refreshWithin(context, options);
-    const place = clock.placeAfter(0);
-    const value = encodeJob({ header: { ...job.header, place, error: null }, data: job.data });
+    const name = clock.nameAfter(0);
+    const value = encodeJob({ ...job, id, failed: 0, error: null, diedAtMs: null });
     const { succeeded } = await client
       .txn()
-      .if(compare(deadKey).modRevision.equals(death.modRevision))
-      .then(del(deadKey), put(jobKey, value), put(layout.due + entryOf(place, id), "0"))
+      .if(compare(deadKey).modRevision.equals(kv.modRevision))
+      .then(del(deadKey), put(layout.job + id, name), put(layout.due + name, value))
       .commit(options);
     if (succeeded) return true;
   }
@@ -168,18 +179,18 @@ export async function removeJob(
 ): Promise<boolean> {
   const { client, layout } = context;
   for (;;) {
-    const kv = await client.get(layout.job + id, options);
+    const { results } = await client
+      .txn()
+      .then(get(layout.job + id), get(layout.due + id))
+      .commit(options);
+    const [pointer, first] = [found(results[0]), found(results[1])];
+    // A job without a key under `job` is still in its first entry, whose name is the id.
+    const kv = pointer ?? (first !== null && decodeJob(first.value).id === null ? first : null);
     if (kv === null) return false;
-    // The entry of a damaged job is unknown. The worker that claims the entry finds no job, and deletes the entry.
-    const place = decodeJob(kv.value)?.header.place;
     const { succeeded } = await client
       .txn()
       .if(compare(kv.key).modRevision.equals(kv.modRevision))
-      .then(
-        del(kv.key),
-        del(layout.dead + id),
-        ...(place === undefined ? [] : dropEntry(layout, entryOf(place, id))),
-      )
+      .then(...removal(layout, id, pointer?.text() ?? id))
       .commit(options);
     if (succeeded) return true;
   }
@@ -191,19 +202,22 @@ export async function purgeJobs(
   options: RequestOptions,
 ): Promise<number> {
   const { client, clock, layout, limits } = context;
-  const fitting = Math.floor((limits()?.operationsInTxn ?? Infinity) / REMOVAL_OPERATIONS);
-  const limit = Math.max(1, Math.min(PURGE_PAGE, fitting));
+  const limit = Math.max(1, Math.min(PURGE_PAGE, Math.floor(limits().operationsInTxn / REMOVAL_OPERATIONS)));
+  const revisionNow = async (): Promise<number> =>
+    (await client.txn().then(get(layout.job)).commit(options)).revision;
+  const startRevision = await revisionNow();
   let removed = 0;
-  const { revision } = await client.txn().then(get(layout.job)).commit(options);
   for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
-    for await (const { entries } of pages(client, prefix, { ...options, limit, keysOnly: true })) {
-      const removals = entries.map(({ key }) => {
+    for await (const { entries } of pages(client, prefix, { ...options, limit })) {
+      const removals = entries.map(({ key, value }) => {
         const rest = key.slice(prefix.length);
-        const id = prefix === layout.due ? idOf(rest) : rest;
-        const own = prefix === layout.due ? dropEntry(layout, rest) : [del(key)];
+        const keys =
+          prefix === layout.due
+            ? removal(layout, decodeJob(value).id ?? rest, rest)
+            : removal(layout, rest, "");
         return txn()
           .if(compare(key).version.greaterThan(0))
-          .then(...own, ...(id === null ? [] : [del(layout.job + id)]));
+          .then(...keys);
       });
       const { results } = await client
         .txn()
@@ -213,25 +227,29 @@ export async function purgeJobs(
     }
   }
   if (which === "dead") return removed;
-  // A job that fails or is retried meanwhile gets a new entry, which the pass may have missed. Its own key stays.
-  for await (const { entries } of pages(client, layout.job, { ...options, limit, keysOnly: true }))
-    for (const { createRevision, key } of entries)
-      if (createRevision <= revision && (await removeJob(context, key.slice(layout.job.length), options)))
-        removed += 1;
+  // A job that has failed or was retried meanwhile has a new entry, which the pass may have missed.
+  const moved = { ...options, limit, keysOnly: true, maxCreateRevision: await revisionNow() };
+  for await (const { entries } of pages(client, layout.job, moved))
+    for (const { key } of entries)
+      if (await removeJob(context, key.slice(layout.job.length), options)) removed += 1;
+  // A claim from before the purge lists only entries that are gone now.
+  const spent = { ...moved, maxCreateRevision: startRevision };
+  for await (const { entries } of pages(client, layout.claim, spent))
+    await client
+      .txn()
+      .then(...entries.map(({ key }) => del(key)))
+      .commit(options);
   await clock.erase(options);
   return removed;
 }
 
-function dropEntry(layout: Layout, entry: string): Operation[] {
-  return [layout.due, layout.claim, layout.delay].map((prefix) => del(prefix + entry));
+/** Deletes every key that a job can have. `name` is that of its entry, and is empty for a dead job. */
+function removal({ dead, delay, due, job, payload }: Layout, id: string, name: string): Operation[] {
+  return [job + id, payload + id, dead + id, due + name, delay + name].map((key) => del(key));
 }
 
 /** Reads each page at the latest revision, so that a slow caller never meets a compaction. */
-async function* pages(
-  client: QueueClient,
-  prefix: string,
-  options: RequestOptions & { limit: number; keysOnly?: boolean },
-) {
+async function* pages(client: QueueClient, prefix: string, options: RangeOptions) {
   for (let start = prefix; ;) {
     const page = await client.getRange({ start, end: endOf(prefix) }, options);
     const last = page.entries.at(-1);

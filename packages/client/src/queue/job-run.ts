@@ -5,22 +5,20 @@ import type { Operation } from "../operations.js";
 import { pause } from "../recipes/waiting-line.js";
 import type { Attempt } from "../recipes/stm-attempt.js";
 import { transact } from "../recipes/stm.js";
-import { txn } from "../txn.js";
+import { toOperation, txn } from "../txn.js";
 import { decodeJson } from "../values/schema.js";
 import type { Schema } from "../values/schema.js";
 import { isOutage } from "./batcher.js";
 import type { Batcher } from "./batcher.js";
-import type { Claim } from "./claim.js";
 import { found } from "./context.js";
 import type { QueueContext } from "./context.js";
-import { damagedJob, decodeJob, encodeJob, entryOf, errorText } from "./layout.js";
-import type { Death, StoredJob } from "./layout.js";
-import type { JobHandler, WorkerErrorListener } from "./queue-options.js";
+import { UNREADABLE, damagedJob, decodeJob, encodeJob, errorText } from "./layout.js";
+import type { Entry, StoredJob } from "./layout.js";
+import type { Job, JobHandler, WorkerErrorListener } from "./queue-options.js";
 
 const BACKOFF_MS_MAX = 3_600_000;
 /** A handler whose reads conflict is run again within the same attempt, for this long after the first conflict. */
 const CONFLICTS_MS = 60_000;
-const NO_KEYS: ReadonlyMap<string, boolean> = new Map();
 
 export interface WorkerConfig {
   readonly context: QueueContext;
@@ -30,161 +28,223 @@ export interface WorkerConfig {
   readonly report: WorkerErrorListener;
 }
 
+/** The things that the runs of one shift share. */
+export interface RunContext extends WorkerConfig {
+  readonly batcher: Batcher;
+  /** Aborts when the shift ends. */
+  readonly signal: AbortSignal;
+  readonly onEnding: () => void;
+}
+
 /** One attempt at a job, from its claim until the job is done, dead or put back. */
 export class JobRun {
-  readonly claim: Claim;
-  readonly #config: WorkerConfig;
-  readonly #batcher: Batcher;
-  readonly #onEnding: () => void;
-  readonly #stop = new AbortController();
   /** Whether the handler has returned and will not run again. */
   isEnding = false;
+  readonly #shift: RunContext;
+  readonly #entry: Entry;
+  readonly #key: string;
+  readonly #job: StoredJob;
+  readonly #id: string;
+  readonly #attempt: number;
+  /** A controller is costly, so it is made only when the handler asks for its signal or the run is aborted. */
+  #stop: AbortController | null = null;
   /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
+  #isGone = false;
 
-  constructor(config: WorkerConfig, batcher: Batcher, claim: Claim, onEnding: () => void) {
-    this.#config = config;
-    this.#batcher = batcher;
-    this.claim = claim;
-    this.#onEnding = onEnding;
+  constructor(shift: RunContext, entry: Entry) {
+    this.#shift = shift;
+    this.#entry = entry;
+    this.#key = shift.context.layout.due + entry.name;
+    this.#job = decodeJob(entry.value);
+    this.#id = this.#job.id ?? entry.name;
+    this.#attempt = this.#job.failed + 1;
   }
 
   get isAborted(): boolean {
-    return this.#stop.signal.aborted;
+    return this.#stop?.signal.aborted === true;
   }
 
   abort(reason: unknown): void {
-    this.#stop.abort(reason);
+    (this.#stop ??= new AbortController()).abort(reason);
   }
 
-  /** Reacts to the deletion of the claim's key, which during a commit is probably this run's own doing. */
-  claimDeleted(): void {
-    if (!this.#isCommitting) this.abort(new RaftKvError("KEY_NOT_FOUND", "the job or its claim was removed"));
+  /** Reacts to the end of the entry, which during a commit is probably this run's own doing. */
+  entryGone(): void {
+    this.#isGone = true;
+    if (!this.#isCommitting) this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
   }
 
-  /** Rejects only if the result cannot be stored, in which case the claim may still exist. */
+  /** Rejects only if the result cannot be stored, in which case the entry may still exist. */
   async run(): Promise<void> {
-    const { attempt, entry, id, stored } = this.claim;
-    const job = stored === null ? null : decodeJob(stored.value);
-    if (stored !== null && job === null) return this.#bury(damagedJob(id), attempt);
-    // The entry is a leftover if its job was deleted by hand, and perhaps added again.
-    if (job === null || entryOf(job.header.place, id) !== entry) return void (await this.#end([]));
-    const { attempts, error: earlier } = job.header;
-    if (attempt > attempts) {
-      const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;
-      return this.#bury(
-        new Error(`the worker died or lost its lease during the last attempt${before}`),
-        attempts,
-      );
-    }
     try {
-      await this.#handle(job);
+      if (this.#job === UNREADABLE) throw damagedJob(this.#id);
+      await this.#handle(this.#job.data.length > 0 ? this.#job.data : await this.#readPayload());
     } catch (error) {
       if (this.isAborted) return;
-      await (attempt < attempts ? this.#postpone(job, error) : this.#bury(error, attempt));
+      const isDead = this.#attempt >= this.#job.attempts;
+      this.#shift.report(error, { id: this.#id, attempt: this.#attempt, isDead });
+      await (isDead ? this.#bury(error) : this.#postpone(error));
     }
   }
 
-  async #handle({ data, header: { attempts } }: StoredJob): Promise<void> {
-    const { context, handler, schema } = this.#config;
-    const { attempt, id } = this.claim;
-    const { signal } = this.#stop;
-    // The data is parsed for each run, because a handler may change it.
-    const body = (tx: Attempt): unknown =>
-      handler({ id, data: decodeJson(data, schema, "the job's data"), attempt, attempts, signal }, tx);
-    const commit = (tx: Attempt): Promise<boolean> => this.#finish(tx);
-    await transact(context.stm, body, {
+  /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
+  async recover(): Promise<void> {
+    const { attempts, error: earlier } = this.#job;
+    if (this.#attempt < attempts) {
+      // The entry keeps its name, and with it the job's position in the queue.
+      await this.#end([put(this.#key, encodeJob({ ...this.#job, failed: this.#attempt }))]);
+      return;
+    }
+    const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;
+    const error = new Error(`the worker died or lost its lease during the last attempt${before}`);
+    if (await this.#bury(error))
+      this.#shift.report(error, { id: this.#id, attempt: this.#attempt, isDead: true });
+  }
+
+  async #readPayload(): Promise<Uint8Array> {
+    const { batcher, context } = this.#shift;
+    const read = txn()
+      .if(this.#isUnchanged())
+      .then(get(context.layout.payload + this.#id));
+    const result = await batcher.commit({ operation: toOperation(read) });
+    if (result.kind === "txn" && !result.succeeded) this.entryGone();
+    const kv = result.kind === "txn" ? found(result.results[0]) : null;
+    if (kv === null) throw damagedJob(this.#id);
+    return kv.value;
+  }
+
+  #handle(data: Uint8Array): Promise<unknown> {
+    const { context, handler, schema, signal } = this.#shift;
+    const signalOf = (): AbortSignal => (this.#stop ??= new AbortController()).signal;
+    const body = (tx: Attempt): unknown => {
+      this.#stop?.signal.throwIfAborted();
+      const job: Job = {
+        id: this.#id,
+        // The data is parsed for each run, because a handler may change it.
+        data: decodeJson(data, schema, "the job's data"),
+        attempt: this.#attempt,
+        attempts: this.#job.attempts,
+        get signal() {
+          return signalOf();
+        },
+      };
+      return handler(job, tx);
+    };
+    return transact(context.stm, body, {
       timeoutMs: CONFLICTS_MS,
       requestMsMin: CONFLICTS_MS,
       isTimedFromConflict: true,
       signal,
-      commit,
+      commit: (tx) => this.#finish(tx),
     });
   }
 
   /** Commits the handler's writes with the end of the job. Resolves with false if the handler must run again. */
   async #finish(tx: Attempt): Promise<boolean> {
     // A handler that returns after the abort may have left its work undone.
-    this.#stop.signal.throwIfAborted();
+    this.#stop?.signal.throwIfAborted();
+    const { layout } = this.#shift.context;
     const { compares, operations } = tx.changes();
-    const { job } = this.#config.context.layout;
-    return this.#end([del(job + this.claim.id), ...operations], compares, tx.keys(""));
+    const hasWrites = operations.length > 0;
+    const writes = [del(this.#key), ...operations];
+    // If the handler enqueues the id of its own job, this deletion makes the cluster refuse the writes.
+    if (this.#job.id !== null || hasWrites) writes.push(del(layout.job + this.#id));
+    if (this.#job.data.length === 0) writes.push(del(layout.payload + this.#id));
+    return (await this.#end(writes, compares, hasWrites ? tx.keys("") : undefined)) !== "conflict";
   }
 
-  async #postpone({ data, header }: StoredJob, error: unknown): Promise<void> {
-    const { clock, layout } = this.#config.context;
-    const { attempt, id } = this.claim;
-    this.#config.report(error, { id, attempt, isDead: false });
+  async #postpone(error: unknown): Promise<void> {
+    const { clock, layout } = this.#shift.context;
+    const { backoffMs, failed } = this.#job;
     const hasTime = await this.#readClock();
-    const doubled = header.backoffMs * 2 ** Math.min(attempt - 1, 32);
-    const delayMs = Math.max(header.backoffMs, Math.min(doubled, BACKOFF_MS_MAX));
-    // A worker without the cluster's time only knows that place 0 is due, so an expiring key holds the job back.
-    const place = hasTime ? clock.placeAfter(delayMs) : clock.placeAt(0);
-    const entry = entryOf(place, id);
-    const hold =
-      hasTime || delayMs === 0 ? [] : [put(layout.delay + entry, "", { ttlSeconds: delayMs / 1000 })];
-    const move = (text: string | null): Promise<boolean> =>
-      this.#end([
-        put(layout.job + id, encodeJob({ header: { ...header, place, error: text }, data })),
-        put(layout.due + entry, String(attempt)),
-        ...hold,
-      ]);
-    await move(errorText(error)).catch((refusal: unknown) => {
-      // The job's data leaves no room for the error in the same value.
-      if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE") return move(null);
+    const delayMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(failed, 32), BACKOFF_MS_MAX));
+    // A worker without the cluster's time only knows that the time 0 is due, so an expiring key holds the job back.
+    const name = hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0);
+    const writes = [put(layout.job + this.#id, name)];
+    if (!hasTime && delayMs > 0) writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
+    await this.#move(layout.due + name, { error: errorText(error), diedAtMs: null }, writes);
+  }
+
+  async #bury(error: unknown): Promise<boolean> {
+    const { clock, layout } = this.#shift.context;
+    const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
+    const pointer = put(layout.job + this.#id, "");
+    return this.#move(layout.dead + this.#id, { error: errorText(error), diedAtMs }, [pointer]);
+  }
+
+  /** Stores the job under another key, with this attempt counted. Resolves with false if the entry was gone. */
+  async #move(
+    key: string,
+    outcome: Pick<StoredJob, "error" | "diedAtMs">,
+    writes: readonly Operation[],
+  ): Promise<boolean> {
+    const moved = { ...this.#job, ...outcome, id: this.#id, failed: this.#attempt };
+    const store = (job: StoredJob) => this.#end([del(this.#key), put(key, encodeJob(job)), ...writes]);
+    const result = await store(moved).catch((refusal: unknown) => {
+      // The cluster's limit for a value leaves no room for the error.
+      if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE")
+        return store({ ...moved, error: null });
       throw refusal;
     });
-  }
-
-  async #bury(error: unknown, attempts: number): Promise<void> {
-    const { clock, layout } = this.#config.context;
-    const { id } = this.claim;
-    this.#config.report(error, { id, attempt: attempts, isDead: true });
-    const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
-    const death: Death = { attempts, error: errorText(error), diedAtMs };
-    await this.#end([put(layout.dead + id, JSON.stringify(death))]);
+    return result === "committed";
   }
 
   /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
   async #readClock(): Promise<boolean> {
+    const { context, report, signal } = this.#shift;
     for (let tries = 0; ; tries += 1) {
       try {
-        await this.#config.context.clock.refresh();
+        await context.clock.refresh();
         return true;
       } catch (error) {
         if (!isOutage(error)) {
-          this.#config.report(error, null);
+          report(error, null);
           return false;
         }
-        await pause(tries, this.#stop.signal);
+        await pause(tries, null);
+        signal.throwIfAborted();
       }
     }
   }
 
+  #isUnchanged(): Compare {
+    return compare(this.#key).modRevision.equals(this.#entry.revision);
+  }
+
   /**
-   * Deletes the claim and its entry together with `writes`, provided that the claim still holds (C15). Resolves with
-   * false if only `reads` have failed. A step that is sent twice finds the claim gone, and does nothing.
+   * Commits `writes`, which delete or rewrite the entry, provided that the entry and `reads` are unchanged (C15). A step
+   * that is sent twice finds the entry gone, and does nothing.
    */
-  async #end(writes: readonly Operation[], reads: readonly Compare[] = [], keys = NO_KEYS): Promise<boolean> {
-    const { layout } = this.#config.context;
-    const { entry, revision } = this.claim;
-    const claimKey = layout.claim + entry;
+  async #end(
+    writes: readonly Operation[],
+    reads: readonly Compare[] = [],
+    keys?: ReadonlyMap<string, boolean>,
+  ): Promise<"committed" | "gone" | "conflict"> {
     if (reads.length === 0 && !this.isEnding) {
       this.isEnding = true;
-      this.#onEnding();
+      this.#shift.onEnding();
     }
     const end = txn()
-      .if(compare(claimKey).modRevision.equals(revision), ...reads)
-      .then(del(claimKey), del(layout.due + entry), ...writes);
+      .if(this.#isUnchanged(), ...reads)
+      .then(...writes);
+    const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
     this.#isCommitting = true;
-    let isOver = false;
     try {
-      const build = () => (reads.length === 0 ? end : end.else(get(claimKey)));
-      const { results, succeeded } = await this.#batcher.commit({ build, keys });
-      isOver = succeeded || found(results[0])?.modRevision !== revision;
-      return isOver;
-    } finally {
-      this.#isCommitting = isOver;
+      const result = await this.#shift.batcher.commit({ operation, keys });
+      if (result.kind !== "txn" || result.succeeded) return "committed";
+      if (found(result.results[0])?.modRevision !== this.#entry.revision) return "gone";
+      this.#resume();
+      return "conflict";
+    } catch (error) {
+      this.#resume();
+      throw error;
     }
+  }
+
+  /** The commit has failed, so an end of the entry in the meantime was not this run's doing. */
+  #resume(): void {
+    this.#isCommitting = false;
+    if (this.#isGone) this.entryGone();
   }
 }

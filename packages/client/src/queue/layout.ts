@@ -1,40 +1,45 @@
 // The keys and values of a queue. This is a stored format, which docs/reference/queues.md describes.
 import { RaftKvError } from "@raftkv/protocol";
 import { asBuffer } from "../key-value-forms.js";
+import type { KeyValue } from "../key-value.js";
 
 export const QUEUES_PREFIX = "queues/";
 const VERSION = "v1";
 
 const DUE_DIGITS = 15;
 const ORDER_DIGITS = 12;
-const PLACE = `\\d{${DUE_DIGITS}}-[0-9a-z]{${ORDER_DIGITS}}`;
-const WHOLE_PLACE = new RegExp(`^${PLACE}$`);
-const ENTRY = new RegExp(`^${PLACE}/([!-~]+)$`);
+const ENTRY = new RegExp(`^\\d{${DUE_DIGITS}}-[0-9a-z]{${ORDER_DIGITS}}-[0-9a-f]{16}$`);
 const NEWLINE = 0x0a;
 const ERROR_CHARACTERS_MAX = 2_000;
+/** Larger data is stored apart from its entry, because every worker reads every entry. */
+export const INLINE_BYTES_MAX = 1_024;
 
 /**
- * The key prefixes of one queue. A job's id follows `job` and `dead`, and its entry follows the others. An entry is the
- * job's place and id, and a place is the time at which the job is due with a number that orders equal times.
+ * The key prefixes of one queue. An entry's name follows `due` and `delay`, a shift's name follows `claim` and
+ * `claimer`, and a job's id follows the others.
  */
 export class Layout {
-  readonly job: string;
-  readonly due: string;
   readonly claim: string;
-  readonly delay: string;
+  readonly claimer: string;
   readonly dead: string;
+  readonly delay: string;
+  readonly due: string;
+  readonly job: string;
+  readonly payload: string;
   /** The name of the stream that reveals the cluster's time. */
   readonly time: string;
-  /** The keys that workers watch. The range leaves out the jobs' data. */
+  /** The keys that workers watch. The range leaves out the payloads. */
   readonly watched: { readonly start: string; readonly end: string };
 
   constructor(name: string) {
     const root = `${QUEUES_PREFIX}${name}/${VERSION}/`;
-    this.job = `${root}job/`;
-    this.due = `${root}due/`;
     this.claim = `${root}claim/`;
-    this.delay = `${root}delay/`;
+    this.claimer = `${root}claimer/`;
     this.dead = `${root}dead/`;
+    this.delay = `${root}delay/`;
+    this.due = `${root}due/`;
+    this.job = `${root}job/`;
+    this.payload = `${root}payload/`;
     this.time = `${root}time`;
     this.watched = { start: this.claim, end: endOf(this.due) };
   }
@@ -49,77 +54,88 @@ export function dueText(dueMs: number): string {
   return String(Math.floor(dueMs)).padStart(DUE_DIGITS, "0");
 }
 
-export function placeOf(dueMs: number, order: number): string {
-  return `${dueText(dueMs)}-${order.toString(36).padStart(ORDER_DIGITS, "0")}`;
+/** `order` sorts entries that are due at the same time, and `tag` keeps the names of different clients apart. */
+export function entryName(dueMs: number, order: number, tag: string): string {
+  return `${dueText(dueMs)}-${order.toString(36).padStart(ORDER_DIGITS, "0")}-${tag}`;
 }
 
-/** The id is escaped to ASCII, so that JavaScript sorts entries in the same order as the cluster. */
-export function entryOf(place: string, id: string): string {
-  return `${place}/${encodeURIComponent(id)}`;
+export function isEntryName(text: string): boolean {
+  return ENTRY.test(text);
 }
 
-/** Returns null if the text is not an entry. */
-export function idOf(entry: string): string | null {
-  const escaped = ENTRY.exec(entry)?.[1];
-  try {
-    return escaped === undefined ? null : decodeURIComponent(escaped);
-  } catch {
-    return null;
-  }
+export function dueMsOf(name: string): number {
+  return Number(name.slice(0, DUE_DIGITS)) || 0;
 }
 
-export function dueMsOf(entry: string): number {
-  return Number(entry.slice(0, DUE_DIGITS)) || 0;
+/** One version of a key under `due`. It stands for one attempt, because every outcome deletes or rewrites the key. */
+export interface Entry {
+  readonly name: string;
+  readonly revision: number;
+  /** The name and the revision, as a claim lists them. */
+  readonly version: string;
+  readonly value: Uint8Array;
 }
 
-export interface JobHeader {
-  readonly place: string;
+export function entryOf(name: string, { modRevision, value }: KeyValue): Entry {
+  return { name, revision: modRevision, version: `${name} ${modRevision}`, value };
+}
+
+export function nameOf(version: string): string {
+  return version.slice(0, version.indexOf(" "));
+}
+
+/** The value of a key under `due` or `dead`. */
+export interface StoredJob {
+  /** The job's id, which then has a key under `job`. If this is null, the id is the name of the entry. */
+  readonly id: string | null;
+  /** The number of attempts that have failed. */
+  readonly failed: number;
   readonly attempts: number;
   readonly backoffMs: number;
   /** The error of the last attempt that failed. */
   readonly error: string | null;
-}
-
-export interface StoredJob {
-  readonly header: JobHeader;
-  /** The job's data as JSON. */
+  readonly diedAtMs: number | null;
+  /** The job's data as JSON. It is empty if the data is under `payload`. */
   readonly data: Uint8Array;
 }
 
-export function encodeJob({ header, data }: StoredJob): Uint8Array {
-  return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), data]);
+export const NO_DATA = new Uint8Array(0);
+
+/** Stands in for a value that another program has damaged. */
+export const UNREADABLE: StoredJob = {
+  id: null,
+  failed: 0,
+  attempts: 1,
+  backoffMs: 0,
+  error: null,
+  diedAtMs: null,
+  data: NO_DATA,
+};
+
+export function encodeJob({ attempts, backoffMs, data, diedAtMs, error, failed, id }: StoredJob): Uint8Array {
+  const header = JSON.stringify([id, failed, attempts, backoffMs, error, diedAtMs]);
+  return Buffer.concat([Buffer.from(`${header}\n`), data]);
 }
 
-/** Returns null if the value is not a job. */
-export function decodeJob(value: Uint8Array): StoredJob | null {
+export function decodeJob(value: Uint8Array): StoredJob {
   const end = value.indexOf(NEWLINE);
-  if (end === -1) return null;
-  const { place, attempts, backoffMs, error } = fieldsOf(value.subarray(0, end));
-  if (typeof place !== "string" || !WHOLE_PLACE.test(place)) return null;
-  if (!isCount(attempts) || !isCount(backoffMs)) return null;
-  const header = { place, attempts, backoffMs, error: typeof error === "string" ? error : null };
-  return { header, data: value.subarray(end + 1) };
+  const [id, failed, attempts, backoffMs, error, diedAtMs] = fieldsOf(
+    asBuffer(value).toString("utf8", 0, end),
+  );
+  if (!isCount(failed) || !isCount(attempts) || !isCount(backoffMs)) return UNREADABLE;
+  return {
+    id: typeof id === "string" ? id : null,
+    failed,
+    attempts,
+    backoffMs,
+    error: typeof error === "string" ? error : null,
+    diedAtMs: isCount(diedAtMs) ? diedAtMs : null,
+    data: value.subarray(end + 1),
+  };
 }
 
 export function damagedJob(id: string): RaftKvError {
-  return new RaftKvError("INVALID_VALUE", `the key of the job ${JSON.stringify(id)} does not hold a job`);
-}
-
-/** The value of a key under `dead`. */
-export interface Death {
-  /** The number of attempts that were made. */
-  readonly attempts: number;
-  readonly error: string;
-  readonly diedAtMs: number;
-}
-
-export function decodeDeath(value: Uint8Array): Death {
-  const { attempts, error, diedAtMs } = fieldsOf(value);
-  return {
-    attempts: isCount(attempts) ? attempts : 0,
-    error: typeof error === "string" ? error : "the stored error is unreadable",
-    diedAtMs: isCount(diedAtMs) ? diedAtMs : 0,
-  };
+  return new RaftKvError("INVALID_VALUE", `the stored job ${JSON.stringify(id)} is damaged`);
 }
 
 /** Describes whatever a handler has thrown, in a text that is short enough to store. */
@@ -136,11 +152,12 @@ export function errorText(error: unknown): string {
   return text.length > ERROR_CHARACTERS_MAX ? `${text.slice(0, ERROR_CHARACTERS_MAX)}…` : text;
 }
 
-function fieldsOf(json: Uint8Array): Readonly<Record<string, unknown>> {
+function fieldsOf(json: string): readonly unknown[] {
   try {
-    return Object(JSON.parse(asBuffer(json).toString())) as Record<string, unknown>;
+    const fields: unknown = JSON.parse(json);
+    return Array.isArray(fields) ? fields : [];
   } catch {
-    return {};
+    return [];
   }
 }
 

@@ -13,7 +13,7 @@ export interface QueueOptions<Input = unknown, Output = Input> {
 }
 
 export interface JobOptions {
-  /** The job is not added while the queue has another job with this id. Defaults to a random id. */
+  /** The job is not added while the queue has another job with this id. By default a unique id is generated. */
   readonly id?: string | undefined;
   /** The time that must pass in the cluster before the job may begin. Defaults to 0. */
   readonly delayMs?: number | undefined;

@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import { compare, put } from "../operations.js";
 import type { JobOperation } from "../operations.js";
@@ -14,7 +13,8 @@ import { queueContext } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
 import { countJobs, listDeadJobs, purgeJobs, refreshWithin, removeJob, retryJob } from "./inspect.js";
 import type { DeadJob, QueueCounts } from "./inspect.js";
-import { encodeJob, entryOf } from "./layout.js";
+import { INLINE_BYTES_MAX, NO_DATA, encodeJob, isEntryName } from "./layout.js";
+import type { StoredJob } from "./layout.js";
 import { ADD_OPTIONS, JOB_OPTIONS, QUEUE_OPTIONS } from "./queue-options.js";
 import { toAmount, toDuration, toName, toQueueName } from "./queue-options.js";
 import type { JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue-options.js";
@@ -23,12 +23,8 @@ import { Worker } from "./worker.js";
 const DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 const ATTEMPTS_MAX = 1_000_000;
 
-interface NewJob {
-  readonly id: string;
-  readonly data: Uint8Array;
+interface NewJob extends StoredJob {
   readonly delayMs: number;
-  readonly attempts: number;
-  readonly backoffMs: number;
 }
 
 /** A durable queue of jobs, which any number of programs may add to and work on (C15). */
@@ -64,8 +60,16 @@ export class Queue<Input = unknown, Output = Input> {
     // A stale reading is good enough to order a job that has no delay.
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0) await refreshWithin(this.#context, request);
     else this.#refreshSoon();
-    const { results } = await this.#context.client.txn().then(this.#operation(job)).commit(request);
-    return { id: job.id, added: results[0]?.kind === "txn" && results[0].succeeded };
+    const { client, clock, layout } = this.#context;
+    if (job.id === null && job.data.length <= INLINE_BYTES_MAX && (job.delayMs === 0 || clock.isFresh)) {
+      // The job needs only its entry, whose name is new, so a plain put is enough.
+      const id = clock.nameAfter(job.delayMs);
+      await client.put(layout.due + id, encodeJob(job), request);
+      return { id, added: true };
+    }
+    const operation = this.#operation(job);
+    const { results } = await client.txn().then(operation).commit(request);
+    return { id: operation.id, added: results[0]?.kind === "txn" && results[0].succeeded };
   }
 
   /**
@@ -128,27 +132,35 @@ export class Queue<Input = unknown, Output = Input> {
 
   #check(data: Input, options: JobOptions): NewJob {
     return {
-      id: options.id === undefined ? randomBytes(12).toString("hex") : toName("job's id", options.id),
+      id: options.id === undefined ? null : toName("job's id", options.id),
       data: Buffer.from(encodeJson(data, this.#schema)),
       delayMs: toDuration("delayMs", options.delayMs ?? 0),
       attempts: toAmount("attempts", options.attempts ?? DEFAULTS.attempts, ATTEMPTS_MAX),
       backoffMs: toDuration("backoffMs", options.backoffMs ?? DEFAULTS.backoffMs),
+      failed: 0,
+      error: null,
+      diedAtMs: null,
     };
   }
 
-  #operation({ id, data, delayMs, attempts, backoffMs }: NewJob): JobOperation {
+  #operation(job: NewJob): JobOperation {
     const { clock, layout } = this.#context;
-    const place = clock.placeAfter(delayMs);
-    const entry = entryOf(place, id);
-    const value = encodeJob({ header: { place, attempts, backoffMs, error: null }, data });
-    const writes = [put(layout.job + id, value), put(layout.due + entry, "0")];
-    // Without a fresh reading the place may be too early, so a key that the cluster expires holds the job back.
+    const { data, delayMs } = job;
+    const name = clock.nameAfter(delayMs);
+    const id = job.id ?? name;
+    const isLarge = data.length > INLINE_BYTES_MAX;
+    const writes = [put(layout.due + name, encodeJob(isLarge ? { ...job, data: NO_DATA } : job))];
+    if (isLarge) writes.push(put(layout.payload + id, data));
+    if (job.id !== null) writes.push(put(layout.job + id, name));
+    // Without a fresh reading the entry may be due too early, so a key that the cluster expires holds the job back.
     if (delayMs > 0 && !clock.isFresh)
-      writes.push(put(layout.delay + entry, "", { ttlSeconds: delayMs / 1000 }));
-    const isNew = compare(layout.job + id).version.equals(0);
+      writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
+    // A generated id can come back, when the operation is committed again or the program passes the id as its own.
+    const holders = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
+    const isNew = holders.map((prefix) => compare(prefix + id).version.equals(0));
     const { op, nested } = toOperation(
       txn()
-        .if(isNew)
+        .if(...isNew)
         .then(...writes),
     );
     return { op, asText: true, nested, id, namespace: this.#context.stm.prefix };

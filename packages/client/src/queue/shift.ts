@@ -2,22 +2,25 @@ import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { Lease } from "../lease.js";
-import { isLeaseGone } from "../recipes/waiting-line.js";
+import { del } from "../operations.js";
 import { backoffMs } from "../requests/backoff.js";
-import type { Watch } from "../watch/watch.js";
+import type { WatchEvent } from "../watch/event-batch.js";
 import { Backlog } from "./backlog.js";
-import type { Candidate } from "./backlog.js";
-import { Batcher } from "./batcher.js";
-import { ClaimInDoubt, Contention, claimJob } from "./claim.js";
-import type { Claim } from "./claim.js";
+import { Batcher, isOutage, leaseEnded } from "./batcher.js";
+import { Claims, readVersions } from "./claims.js";
+import type { Claim } from "./claims.js";
+import { Holdings } from "./holdings.js";
 import { JobRun } from "./job-run.js";
-import type { WorkerConfig } from "./job-run.js";
+import type { RunContext, WorkerConfig } from "./job-run.js";
+import type { Entry } from "./layout.js";
 
 export const RETRY_MS = { first: 50, last: 5_000 };
-/** The first page may lie behind the deleted keys of millions of jobs, which the node has to pass. */
-const PAGE_TIMEOUT_MS = 120_000;
+/** The first read may lie behind the deleted keys of millions of jobs, which the node has to pass. */
+const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
+const CLAIM_ENTRIES_MAX = 128;
+const CLAIM_BYTES_PER_ENTRY = 64;
 
 /** The handlers that are running. A handler that ignores its signal outlives its shift, and still counts. */
 export interface Running {
@@ -25,27 +28,31 @@ export interface Running {
   readonly onEnded: () => void;
 }
 
+/** The state of the queue that one watch keeps up to date. */
+interface View {
+  readonly claims: Claims;
+  readonly backlog: Backlog;
+  /** The claims of dead workers whose jobs this shift is returning to the queue. */
+  readonly recovering: Set<Claim>;
+}
+
 /** The work that a worker does under one lease: it follows the queue, claims jobs and starts their handlers. */
 export class Shift {
   /** Resolves when the lease is lost or given up, or when the jobs are finished after `drain`. */
   readonly ended: Promise<void>;
-  readonly #config: WorkerConfig;
+  /** Whether the shift has ended with all its jobs finished, so that its lease can be revoked. */
+  isDrained = false;
+  readonly #shared: RunContext;
+  readonly #name: string;
   readonly #lease: Lease;
   readonly #running: Running;
   readonly #stop = new AbortController();
-  readonly #batcher: Batcher;
-  readonly #contention = new Contention();
-  /** The view of the queue, or null until the watch has started. */
-  #backlog: Backlog | null = null;
-  #watch: Watch<string> | null = null;
-  /** The jobs that this shift holds, by the key of their claim. */
-  readonly #held = new Map<string, JobRun>();
+  readonly #holdings: Holdings;
   /** The jobs that were claimed along with the end of other jobs, and start when those have ended. */
   readonly #next: JobRun[] = [];
-  /** For each round of claims in flight, the revision at which each claim's key was last deleted, or 0. */
-  readonly #rounds = new Set<Map<string, number>>();
-  #claiming = 0;
-  #claims = 0;
+  #view: View | null = null;
+  #isFollowing = false;
+  #mayHaveOrphans = false;
   #failures = 0;
   #pausedUntilMs = 0;
   #hasHesitated = false;
@@ -54,21 +61,29 @@ export class Shift {
   #isScheduled = false;
   #timer: Timer | null = null;
 
-  constructor(config: WorkerConfig, lease: Lease, running: Running) {
-    this.#config = config;
+  /** The key of `name` under `claimer` must have been attached to the lease. */
+  constructor(config: WorkerConfig, name: string, lease: Lease, running: Running) {
+    const { context, report } = config;
+    const { signal } = this.#stop;
+    const batcher = new Batcher(context, {
+      key: context.layout.claimer + name,
+      signal,
+      report: (error) => report(error, null),
+      abandon: (reason) => this.#abandon(reason),
+    });
+    this.#shared = { ...config, batcher, signal, onEnding: () => this.wake() };
+    this.#name = name;
     this.#lease = lease;
     this.#running = running;
-    const { signal } = this.#stop;
-    this.#batcher = new Batcher(config.context, signal, (error) => config.report(error, null));
+    this.#holdings = new Holdings(`${context.layout.claim}${name}/`, batcher, (entry) => {
+      const run = new JobRun(this.#shared, entry);
+      this.#next.push(run);
+      return run;
+    });
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
     lease.signal.addEventListener("abort", () => this.#abandon(lease.signal.reason));
     if (lease.signal.aborted) this.#abandon(lease.signal.reason);
     this.wake();
-  }
-
-  /** Whether the shift has finished all its jobs, so that its lease can be revoked. */
-  get isDrained(): boolean {
-    return this.#isDraining && this.#claiming === 0 && this.#held.size === 0;
   }
 
   drain(): void {
@@ -87,121 +102,72 @@ export class Shift {
   }
 
   #advance(): void {
-    if (this.#stop.signal.aborted) return;
+    if (this.#stop.signal.aborted || this.isDrained) return;
     clearTimeout(this.#timer);
+    if (this.#view?.claims.isAlive(this.#name) === false) return this.#abandon(leaseEnded());
     this.#startHandlers();
-    if (this.isDrained) return this.#end(new RaftKvError("CLOSED", "the worker is closed"));
+    if (this.#isDraining && this.#holdings.isEmpty && this.#running.runs.size === 0)
+      return void this.#finish();
     const pausedMs = this.#pausedUntilMs - performance.now();
     if (pausedMs > 0) this.#wakeIn(pausedMs);
-    else if (this.#watch === null) void this.#follow();
-    else if (this.#backlog !== null && !this.#isDraining) this.#claimDue(this.#backlog);
+    else if (!this.#isFollowing) this.#await(this.#follow());
+    else if (this.#view !== null && !this.#isDraining) {
+      if (this.#mayHaveOrphans) this.#recoverOrphans(this.#view);
+      this.#claimDue(this.#view.backlog);
+    }
   }
 
   #claimDue(backlog: Backlog): void {
-    const { concurrency, context } = this.#config;
-    let room = concurrency - this.#claiming - this.#next.length;
+    const { concurrency, context, signal } = this.#shared;
+    const { contention, undecided } = this.#holdings;
+    let room = concurrency - undecided - this.#next.length;
     for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
+    const fitting = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
+    const count = Math.min(room, fitting, CLAIM_ENTRIES_MAX);
     const nowMs = context.clock.earliestMs;
-    const spread = this.#contention.spread(Math.max(room, 1));
-    if (backlog.needsPage(spread + READ_AHEAD, nowMs))
-      this.#await(backlog.readPage({ signal: this.#stop.signal, timeoutMs: PAGE_TIMEOUT_MS }));
+    const spread = contention.spread(Math.max(count, 1));
+    if (backlog.needsRead(spread + READ_AHEAD, nowMs))
+      this.#await(backlog.read({ signal, timeoutMs: READ_TIMEOUT_MS }));
     const { nextDueMs } = backlog;
     const due = backlog.countDue(nowMs);
     if (due === 0) this.#hasHesitated = false;
-    if (room <= 0 || nextDueMs === null) return;
+    if (count <= 0 || nextDueMs === null) return;
     if (due === 0) return nextDueMs > nowMs ? this.#awaitDue(nextDueMs - nowMs) : undefined;
-    const hesitationMs = due < spread && !this.#hasHesitated ? this.#contention.hesitationMs() : 0;
+    const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
     if (this.#hasHesitated) this.#pausedUntilMs = performance.now() + hesitationMs;
-    else void this.#claim(backlog.take(room, Math.min(due, spread)));
+    else void this.#claim(backlog.take(count, Math.min(due, spread)));
     this.wake();
   }
 
   /** Waits for a job that seems not to be due. A stale reading may lag, so it is renewed before the wait. */
   #awaitDue(ms: number): void {
-    const { clock } = this.#config.context;
+    const { clock } = this.#shared.context;
     if (clock.isFresh) return this.#wakeIn(ms);
     if (this.#isReadingClock) return;
     this.#isReadingClock = true;
     this.#await(clock.refresh().finally(() => (this.#isReadingClock = false)));
   }
 
-  async #claim(candidates: readonly Candidate[]): Promise<void> {
-    const claimer = {
-      batcher: this.#batcher,
-      layout: this.#config.context.layout,
-      lease: this.#lease.id,
-      isDraining: () => this.#isDraining,
-    };
-    const startedMs = performance.now();
-    const backlog = this.#backlog;
-    const deletions = new Map(candidates.map(({ entry }) => [claimer.layout.claim + entry, 0]));
-    let lost = 0;
-    const refusals: unknown[] = [];
-    const claimOne = async (candidate: Candidate): Promise<void> => {
-      try {
-        const claim = await claimJob(claimer, candidate, String((this.#claims += 1)));
-        if (claim === null) lost += 1;
-        else this.#hold(claim, deletions, backlog !== this.#backlog);
-      } catch (error) {
-        if (error instanceof ClaimInDoubt) this.#abandon(error.cause);
-        else if (isLeaseGone(error)) this.#abandon(error);
-        else refusals.push(error);
-      }
-      this.#claiming -= 1;
-      this.wake();
-    };
-    this.#claiming += candidates.length;
-    this.#rounds.add(deletions);
-    await Promise.all(candidates.map(claimOne));
-    this.#rounds.delete(deletions);
-    this.#contention.record(lost / candidates.length, performance.now() - startedMs);
-    if (refusals.length < candidates.length) this.#failures = 0;
-    if (refusals.length === 0) return;
-    // The refused jobs have left the view, so the view is read again.
-    this.#watch?.close();
-    this.#failed(refusals[0]);
-  }
-
-  #hold(claim: Claim, deletions: ReadonlyMap<string, number>, hasWatchEnded: boolean): void {
-    const run = new JobRun(this.#config, this.#batcher, claim, () => this.wake());
-    const key = this.#config.context.layout.claim + claim.entry;
-    this.#held.set(key, run);
-    this.#next.push(run);
-    // The watch may report the deletion of a claim before the claim's own reply has been handled.
-    if ((deletions.get(key) ?? 0) > claim.revision) run.claimDeleted();
-    else if (hasWatchEnded) void this.#verify(key, run);
-  }
-
-  #deleted(key: string, revision: number): void {
-    const run = this.#held.get(key);
-    if (run !== undefined && revision > run.claim.revision) run.claimDeleted();
-    for (const deletions of this.#rounds) if (deletions.has(key)) deletions.set(key, revision);
-  }
-
-  /** Reads a claim that may have been deleted between two watches. */
-  async #verify(key: string, run: JobRun): Promise<void> {
+  async #claim(entries: readonly Entry[]): Promise<void> {
     try {
-      const kv = await this.#config.context.client.get(key);
-      if (kv?.modRevision !== run.claim.revision) run.claimDeleted();
+      await this.#holdings.claim(entries, () => this.#isDraining);
+      this.#failures = 0;
+      this.wake();
     } catch (error) {
-      // The next watch verifies all claims again, so one failure is enough to report.
-      if (this.#watch?.endReason !== null) return;
-      this.#watch.close();
-      this.#failed(error);
+      this.#abandon(error);
     }
   }
 
   #startHandlers(): void {
     const { runs } = this.#running;
     // After the process has stood still, the lease may have expired before its timer has fired.
-    if (this.#lease.remainingMs === 0) return;
-    for (const run of this.#next.splice(0, Math.max(0, this.#config.concurrency - runs.size)))
+    if (this.#next.length === 0 || this.#lease.remainingMs === 0) return;
+    for (const run of this.#next.splice(0, Math.max(0, this.#shared.concurrency - runs.size)))
       void this.#run(run);
   }
 
   async #run(run: JobRun): Promise<void> {
-    const key = this.#config.context.layout.claim + run.claim.entry;
     this.#running.runs.add(run);
     try {
       await run.run();
@@ -210,33 +176,84 @@ export class Shift {
       if (!run.isAborted) this.#abandon(error);
     }
     this.#running.runs.delete(run);
-    if (this.#held.get(key) === run) this.#held.delete(key);
     this.#running.onEnded();
   }
 
-  async #follow(): Promise<void> {
-    const { context, report } = this.#config;
-    const watch = context.client.watch(context.layout.watched, {
-      onDisconnected: (error) => report(error, null),
-    });
-    this.#watch = watch;
+  #recoverOrphans(view: View): void {
+    const { claims, recovering } = view;
+    this.#mayHaveOrphans = false;
+    for (const claim of claims.all())
+      if (!claims.isAlive(claim.shift) && !recovering.has(claim)) this.#await(this.#recover(view, claim));
+  }
+
+  /** Returns the jobs of a dead worker's claim to the queue, and then deletes the claim. */
+  async #recover({ claims, recovering }: View, claim: Claim): Promise<void> {
+    const { batcher, context, signal } = this.#shared;
+    recovering.add(claim);
     try {
-      await watch.started;
-      const backlog = new Backlog(context);
-      this.#backlog = backlog;
-      for (const [key, run] of this.#held) void this.#verify(key, run);
+      const entries = await readVersions(context, claims.heldBy(claim), { signal });
+      await Promise.all(entries.map((entry) => new JobRun(this.#shared, entry).recover()));
+      await batcher.commit({ operation: del(claim.key) });
+    } catch (error) {
+      this.#mayHaveOrphans = true;
+      throw error;
+    } finally {
+      recovering.delete(claim);
+    }
+  }
+
+  /** Reads a view and keeps it up to date, until the watch ends. */
+  async #follow(): Promise<void> {
+    const { context, report, signal } = this.#shared;
+    this.#isFollowing = true;
+    try {
+      const view = await this.#readView();
+      const watch = context.client.watch(context.layout.watched, {
+        fromRevision: view.claims.revision + 1,
+        signal,
+        onDisconnected: (error) => report(error, null),
+      });
+      [this.#view, this.#mayHaveOrphans] = [view, true];
       this.wake();
-      for await (const events of watch.transactions()) {
-        backlog.apply(events);
-        for (const { key, kind, revision } of events) if (kind === "delete") this.#deleted(key, revision);
-        this.wake();
-      }
+      for await (const events of watch.transactions()) this.#apply(view, events);
     } catch (error) {
       // After a compaction nothing is lost, because the next view is read from the start.
-      if ((error as Partial<RaftKvError>).code !== "COMPACTED" && watch.endReason === "failed")
-        this.#failed(error);
+      if ((error as Partial<RaftKvError>).code === "COMPACTED") return;
+      // A worker that may not watch cannot learn that its jobs have ended, and must not wait for that.
+      if (this.#isDraining && !isOutage(error)) this.#abandon(error);
+      throw error;
+    } finally {
+      [this.#view, this.#isFollowing] = [null, false];
     }
-    [this.#watch, this.#backlog] = [null, null];
+  }
+
+  /** Reads the claims, and tells the holdings what has happened since the last watch ended. */
+  async #readView(): Promise<View> {
+    const { context, signal } = this.#shared;
+    const claims = await Claims.read(context, { signal, timeoutMs: READ_TIMEOUT_MS });
+    const own = this.#holdings.entries();
+    const versions = own.map(({ version }) => version);
+    const left = await readVersions(context, versions, { signal, revision: claims.revision });
+    const names = new Set(left.map(({ name }) => name));
+    for (const { name } of own) if (!names.has(name)) this.#holdings.changed(name, claims.revision);
+    for (const claim of claims.all()) this.#holdings.claimed(claim);
+    return { claims, backlog: new Backlog(context, claims), recovering: new Set() };
+  }
+
+  #apply({ backlog, claims }: View, events: readonly WatchEvent<string>[]): void {
+    const { claimer, due } = this.#shared.context.layout;
+    for (const { key, kv, revision } of events) {
+      if (key.startsWith(due)) {
+        this.#holdings.changed(key.slice(due.length), revision);
+        continue;
+      }
+      this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
+      const claim = claims.apply(key, kv);
+      if (claim === null) continue;
+      this.#holdings.claimed(claim);
+      backlog.claimed(claim);
+    }
+    backlog.apply(events);
     this.wake();
   }
 
@@ -249,7 +266,7 @@ export class Shift {
 
   #failed(error: unknown): void {
     if (this.#stop.signal.aborted) return;
-    this.#config.report(error, null);
+    this.#shared.report(error, null);
     this.#pausedUntilMs = performance.now() + backoffMs(this.#failures++, RETRY_MS);
     this.wake();
   }
@@ -258,18 +275,23 @@ export class Shift {
     this.#timer = setTimeout(() => this.wake(), Math.min(Math.ceil(ms), DEADLINE_MS_MAX));
   }
 
+  async #finish(): Promise<void> {
+    this.isDrained = true;
+    await this.#holdings.deleteSpent();
+    this.#end(new RaftKvError("CLOSED", "the worker is closed"));
+  }
+
   /** Lets the lease expire. It is not revoked, because the handlers need the remaining time to stop. */
   #abandon(reason: unknown): void {
     if (this.#stop.signal.aborted) return;
     this.#lease.stop();
     this.#end(reason);
-    this.#config.report(reason, null);
+    this.#shared.report(reason, null);
   }
 
   #end(reason: unknown): void {
     clearTimeout(this.#timer);
     this.#stop.abort(reason);
-    this.#watch?.close();
-    for (const run of this.#held.values()) run.abort(reason);
+    for (const run of this.#running.runs) run.abort(reason);
   }
 }

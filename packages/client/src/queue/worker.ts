@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { inspect } from "node:util";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
@@ -78,8 +79,17 @@ export class Worker {
 
   async #workShift(ttlSeconds: number): Promise<void> {
     const { signal } = this.#closing;
-    const lease = await this.#config.context.client.lease({ ttlSeconds, signal });
-    const shift = new Shift(this.#config, lease, { runs: this.#runs, onEnded: () => this.#runEnded() });
+    const { client, layout } = this.#config.context;
+    const lease = await client.lease({ ttlSeconds, signal });
+    const name = randomBytes(8).toString("hex");
+    try {
+      await client.put(layout.claimer + name, "", { lease, signal });
+    } catch (error) {
+      await leaveLine(lease, {}).catch(() => {});
+      throw error;
+    }
+    const running = { runs: this.#runs, onEnded: () => this.#runEnded() };
+    const shift = new Shift(this.#config, name, lease, running);
     this.#shift = shift;
     if (signal.aborted) shift.drain();
     await shift.ended;

@@ -2,7 +2,7 @@ import type { RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, QUIET, all, onOneNode, reaches } from "./scene.js";
+import { LONG, QUIET, all, onOneNode, reaches, storedKeys } from "./scene.js";
 
 const abortOf = (signal: AbortSignal): Promise<unknown> =>
   new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -61,25 +61,48 @@ describe("a work queue under faults (C15)", () => {
   });
 
   it(
-    "does not start a job that was removed before the reply to its claim arrived",
+    "runs a job again that is removed and committed again while its end is on the way",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const job = jobs.job(0);
+      await client.txn().then(job).commit();
+      const own = await cluster.connect();
+      let runs = 0;
+      own.queue("jobs").work(() => {
+        if ((runs += 1) > 1) return;
+        // The next transaction is the end of the job, which is held back until the same entry exists again.
+        const txns = Object.getPrototypeOf(own.txn()) as { commit: (...args: unknown[]) => Promise<unknown> };
+        const { commit } = txns;
+        txns.commit = async function (...args) {
+          txns.commit = commit;
+          await jobs.remove(job.id);
+          await client.txn().then(job).commit();
+          return commit.apply(this, args);
+        };
+      });
+      await until("the job runs again", () => runs === 2, LONG);
+      await reaches(jobs);
+    }),
+  );
+
+  it(
+    "returns the jobs of a dead worker in their order, but not those that its claim had lost",
     onOneNode(async ({ client, jobs }) => {
-      for (const id of ["removed", "next"]) await jobs.add(0, { id });
-      // The next transaction is the worker's first claim, whose reply is held back until the watch has run ahead.
-      const txns = Object.getPrototypeOf(client.txn()) as {
-        commit: (...args: unknown[]) => Promise<unknown>;
-      };
-      const { commit } = txns;
-      txns.commit = async function (...args) {
-        txns.commit = commit;
-        const reply = await commit.apply(this, args);
-        await jobs.remove("removed");
-        await pause(100);
-        return reply;
-      };
-      const seen: string[] = [];
-      jobs.work(({ id }) => seen.push(id));
-      await until("a handler runs", () => seen.length > 0);
-      expect(seen).to.deep.equal(["next"]);
+      const root = "queues/jobs/v1/";
+      for (const id of ["held", "returned", "later"]) await jobs.add(0, { id });
+      const runs: string[] = [];
+      jobs.work(({ attempt, id }) => new Promise(() => runs.push(`${id} ${attempt}`)));
+      await reaches(jobs, { active: 1, waiting: 2 });
+      const { entries } = await client.getRange({ prefix: `${root}due/` }, { limit: 2 });
+      const versions = entries.map(({ key, modRevision }) => `${key.split("/").at(-1)} ${modRevision}`);
+      const lease = await client.lease({ ttlSeconds: 600 });
+      await client.put(`${root}claimer/other`, "", { lease });
+      await client.put(`${root}claim/other/1`, versions.join("\n"));
+      await reaches(jobs, { active: 2, waiting: 1 });
+      await lease.revoke();
+      await until("the claim is deleted", async () => !(await storedKeys(client)).includes("claim/other/1"));
+      jobs.work(({ attempt, id }) => runs.push(`${id} ${attempt}`));
+      await reaches(jobs, { active: 1 });
+      expect(runs).to.deep.equal(["held 1", "returned 2", "later 1"]);
     }),
   );
 
@@ -129,7 +152,7 @@ describe("a work queue under faults (C15)", () => {
     onOneNode(async ({ client, cluster, jobs }) => {
       await jobs.add(0, { backoffMs: 3_600_000 });
       let hasRead = false;
-      jobs.work(async () => {
+      const worker = jobs.work(async () => {
         await until("the purge has read the entry", () => hasRead, LONG);
         throw new Error("no");
       }, QUIET);
@@ -144,7 +167,8 @@ describe("a work queue under faults (C15)", () => {
         return page;
       }) as typeof getRange;
       expect(await own.queue("jobs").purge("all")).to.equal(1);
-      expect(await client.count({ prefix: "queues/" }, { skipStreams: true })).to.equal(0);
+      await worker.close();
+      expect(await storedKeys(client)).to.deep.equal([]);
     }),
   );
 

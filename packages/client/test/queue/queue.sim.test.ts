@@ -1,9 +1,9 @@
-import type { Client, DeadJob, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
+import type { Client, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, NONE, QUIET, all, onOneNode, reaches } from "./scene.js";
+import { LONG, NONE, QUIET, all, onOneNode, reaches, storedKeys } from "./scene.js";
 
 const HOUR_MS = 3_600_000;
 const NUMBERS: Schema<number> = {
@@ -58,15 +58,45 @@ describe("a work queue (C15)", () => {
         });
         expect([await textOf(client, "txn"), await textOf(client, "stm")]).to.deep.equal(["1", "1"]);
         const seen: unknown[] = [];
-        jobs.work(({ data, id }) => seen.push([id, data]));
+        const worker = jobs.work(({ data, id }) => seen.push([id, data]));
         await reaches(jobs);
+        await worker.close();
         expect(seen).to.deep.equal([
           ["a/ü", "first"],
           ["b", 1],
         ]);
-        expect(await client.count({ prefix: "queues/" }, { skipStreams: true })).to.equal(0);
+        expect(await storedKeys(client)).to.deep.equal([]);
       }),
     );
+
+    for (const data of ["small", "large".repeat(1_000)])
+      it(
+        `knows a job of ${data.length} bytes by its generated id, wherever the job is`,
+        onOneNode(async ({ client, jobs }) => {
+          const job = jobs.job(data, { attempts: 2, backoffMs: 1_000 });
+          const add = async (): Promise<boolean[]> => {
+            const [result] = (await client.txn().then(job).commit()).results;
+            return [result?.kind === "txn" && result.succeeded, (await jobs.add(0, { id: job.id })).added];
+          };
+          expect(await add()).to.deep.equal([true, false]);
+          expect([await jobs.remove(job.id), await storedKeys(client)]).to.deep.equal([true, []]);
+          expect(await add()).to.deep.equal([true, false]);
+          const seen: unknown[] = [];
+          const worker = jobs.work(({ data: given, id }) => {
+            if (seen.push([id, given]) < 3) throw new Error("no");
+          }, QUIET);
+          for (const state of ["delayed", "dead"]) {
+            await reaches(jobs, { [state]: 1 });
+            expect(await add(), state).to.deep.equal([false, false]);
+          }
+          expect((await all(jobs.dead()))[0]).to.include({ id: job.id, data });
+          await jobs.retry(job.id);
+          await reaches(jobs);
+          await worker.close();
+          expect(seen).to.deep.equal(Array(3).fill([job.id, data]));
+          expect(await storedKeys(client)).to.deep.equal([]);
+        }),
+      );
 
     it(
       "refuses bad input with a code, and stores nothing",
@@ -175,8 +205,8 @@ describe("a work queue (C15)", () => {
         for (const one of clients) one.queue("jobs").work((_, tx) => tx.increment("done"));
         await reaches(jobs);
         expect(await textOf(client, "done")).to.equal("300");
-        // Each job was added by 0.01 transactions, and the workers need 48 for sessions, leases and the time.
-        expect(((await writesOf(cluster)) - before - 48) / 300).to.be.below(1.6);
+        // Each job was added by 0.01 transactions, and the workers need 64 for sessions, leases, their own keys and the time.
+        expect(((await writesOf(cluster)) - before - 64) / 300).to.be.below(1.6);
       }),
     );
 
@@ -270,22 +300,22 @@ describe("a work queue (C15)", () => {
       "never see data that fails the schema, nor keys that are no jobs",
       onOneNode(async ({ client, jobs }) => {
         const root = "queues/jobs/v1/";
-        for (const id of ["garbage", "gone", "miscounted", "wrong"])
-          await jobs.add(id === "wrong" ? id : 1, { id, attempts: 1 });
-        await client.put(`${root}job/garbage`, "\xff");
-        await client.delete(`${root}job/gone`);
-        for (const { key } of (await client.getRange({ prefix: `${root}due/` })).entries)
-          if (key.endsWith("miscounted")) await client.put(key, "many");
+        const garbage = await jobs.add(1);
+        await client.put(`${root}due/${garbage.id}`, "\xff");
+        await jobs.add("x".repeat(2_000), { id: "gone", attempts: 1 });
+        await client.delete(`${root}payload/gone`);
+        await jobs.add("wrong", { id: "wrong", attempts: 1 });
         await client.put(`${root}due/zzz`, "");
+        await client.put(`${root}claim/nobody`, "\xff");
         const seen: string[] = [];
         client.queue("jobs", { schema: NUMBERS }).work(({ id }) => seen.push(id), QUIET);
-        await reaches(jobs, { dead: 2, delayed: 1 });
-        expect(seen).to.deep.equal(["miscounted"]);
-        const [garbage, wrong] = (await all(jobs.dead())) as [DeadJob, DeadJob];
-        expect([garbage.data, wrong.data]).to.deep.equal([undefined, "wrong"]);
-        expect(wrong.error).to.match(/^INVALID_VALUE: .*not a number/);
-        expect(await codeOf(() => jobs.retry("garbage"))).to.equal("INVALID_VALUE");
-        expect(await jobs.remove("garbage")).to.equal(true);
+        await reaches(jobs, { dead: 3, delayed: 1 });
+        expect(seen).to.deep.equal([]);
+        const dead = await all(jobs.dead());
+        expect(dead.map(({ data }) => data)).to.deep.equal([undefined, undefined, "wrong"]);
+        expect(dead[2]?.error).to.match(/^INVALID_VALUE: .*not a number/);
+        expect(await codeOf(() => jobs.retry(garbage.id))).to.equal("INVALID_VALUE");
+        expect(await jobs.remove(garbage.id)).to.equal(true);
       }),
     );
   });
@@ -486,7 +516,7 @@ describe("a work queue (C15)", () => {
 
     it(
       "lists queues among other keys, and purges one without a trace",
-      onOneNode(async ({ client, jobs }) => {
+      onOneNode(async ({ client, cluster, jobs }) => {
         for (const key of ["queues/a", "queues/jobs/note", "queues/other/x", "queues/z/v2/x"])
           await client.put(key, "");
         await client.namespace("app/").queue("hidden").add(0);
@@ -494,10 +524,14 @@ describe("a work queue (C15)", () => {
         await jobs.add("dies", { attempts: 1 });
         await fill(client, jobs, 300);
         await jobs.add(0, { delayMs: HOUR_MS });
-        jobs.work(({ data }) => (data === "dies" ? Promise.reject(new Error("no")) : never()), QUIET);
+        const own = await cluster.connect();
+        own
+          .queue("jobs")
+          .work(({ data }) => (data === "dies" ? Promise.reject(new Error("no")) : never()), QUIET);
         await reaches(jobs, { waiting: 299, delayed: 1, active: 1, dead: 1 });
         expect((await all(client.queues())).toSorted()).to.deep.equal(["jobs", "jobs-2"]);
         expect([await jobs.purge("dead"), await jobs.purge("all")]).to.deep.equal([1, 301]);
+        await own.close();
         await until("no key is left", async () => (await client.count({ prefix: "queues/jobs/v1/" })) === 0);
         expect(await all(client.namespace("app/").queues())).to.deep.equal(["hidden"]);
       }),

@@ -31,3 +31,10 @@ export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) list.push(item);
   return list;
 }
+
+/** Lists the keys of the queue "jobs" without their common prefix, and without the time stream. */
+export async function storedKeys(client: Client): Promise<string[]> {
+  const root = "queues/jobs/v1/";
+  const { entries } = await client.getRange({ prefix: root }, { skipStreams: true });
+  return entries.map(({ key }) => key.slice(root.length));
+}

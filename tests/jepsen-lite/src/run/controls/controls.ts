@@ -260,17 +260,16 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "queue/job-run.js"),
-          original: "compare(claimKey).modRevision.equals(revision), ...reads",
-          replacement: "...reads",
+          url: at("@raftkv/client", "queue/batcher.js"),
+          original: ".if(this.#isAlive)",
+          replacement: "",
         },
       ],
       workload: "queue",
       nemesis: "kill,pause",
       seconds: 30,
       caughtBy: (verdict) =>
-        verdict.findings.find((text) => /has no claim|second live claim/.test(text)) ??
-        byCheck("queue")(verdict),
+        verdict.findings.find((text) => text.includes("has no claim")) ?? byCheck("queue")(verdict),
     },
   },
   {

@@ -3,8 +3,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Client, Job, Stm, Worker } from "@raftkv/client";
 
 export const QUEUE = "jepsen";
-export const CLAIMS = `queues/${QUEUE}/v1/claim/`;
-export const ENTRIES = `queues/${QUEUE}/v1/due/`;
+const ROOT = `queues/${QUEUE}/v1/`;
+export const CLAIMS = `${ROOT}claim/`;
+export const CLAIMERS = `${ROOT}claimer/`;
+export const ENTRIES = `${ROOT}due/`;
 export const EFFECTS = "queue/effects";
 export const TOTAL = "queue/total";
 
@@ -18,6 +20,8 @@ export interface Orders {
   readonly isShared: boolean;
   /** Whether the first attempt revokes its worker's lease, so that the end of the job races with that of the claim. */
   readonly revokes: boolean;
+  /** Makes some jobs too large for their entry. */
+  readonly padding: string;
 }
 
 export interface WorkerPlan {
@@ -34,9 +38,14 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
     tx.append(EFFECTS, [{ body: `${data.value} ${data.isShared}` }]);
     if (attempt <= data.failures) throw new Error(`attempt ${attempt} fails`);
     if (!data.revokes || attempt > 1) return;
-    const { entries } = await client.getRange({ prefix: CLAIMS });
-    const own = entries.find(({ key }) => key.endsWith(`/${id}`));
-    if (own !== undefined) client.revokeLease(own.lease).catch(() => {});
+    const entry = (await client.get(`${ROOT}job/${id}`))?.text() ?? id;
+    const { entries } = await client.getRange({ start: CLAIMS, end: `${CLAIMERS}~` });
+    const shift = entries
+      .find((kv) => kv.text().includes(entry))
+      ?.key.split("/")
+      .at(-2);
+    const claimer = entries.find(({ key }) => key === CLAIMERS + shift);
+    if (claimer !== undefined) client.revokeLease(claimer.lease).catch(() => {});
   };
   return client.queue<Orders>(QUEUE).work(
     (job, tx) => {

@@ -2,9 +2,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import { checkSet } from "@raftkv/checker";
 import type { SetOperation } from "@raftkv/checker";
 import { RaftKvError } from "@raftkv/client";
-import type { Client, Job, WatchEvent, Worker } from "@raftkv/client";
+import type { Client, Job, Worker } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
-import { CLAIMS, EFFECTS, ENTRIES, QUEUE, TOTAL, startWorker } from "./queue-worker.js";
+import { observeClaims } from "./queue-observer.js";
+import { EFFECTS, QUEUE, TOTAL, startWorker } from "./queue-worker.js";
 import type { Orders, WorkerPlan } from "./queue-worker.js";
 import { judgement } from "./workload.js";
 import type { Stage, Workload } from "./workload.js";
@@ -26,7 +27,7 @@ export const queue: Workload = {
     const { load, random, startWorkerProcess } = stage;
     WORKER_CLIENTS.set(load, []);
     const observer = await load.client();
-    load.alongside(() => observeClaims(stage, observer));
+    load.alongside(() => observeClaims(load, observer));
     const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.6) };
     for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared);
     // A revocation ends a claim without warning, and so does a pause of the real driver's process.
@@ -73,9 +74,10 @@ async function ended(client: Client): Promise<{ values: number[] }> {
   const total = Number((await client.get(TOTAL))?.text() ?? 0);
   if (total !== shared) throw new Error(`${shared} jobs have added 1 to a shared key, which is ${total}`);
   for await (const { attempts, data, error, id } of client.queue(QUEUE).dead()) {
-    if (attempts !== attemptsOf(Number(id)))
+    const { value } = data as Orders;
+    if (attempts !== attemptsOf(value))
       throw new Error(`job ${id} died after ${attempts} attempts: ${error}`);
-    values.push((data as Orders).value);
+    values.push(value);
   }
   return { values };
 }
@@ -99,10 +101,11 @@ function produce(
       workMs: random.pick([0, 0, 0, 0, 20, 20, 100, 600]),
       isShared: random.chance(0.15),
       revokes: shared.mayRevoke && random.chance(0.08),
+      padding: random.chance(0.1) ? "x".repeat(1_100) : "",
     };
     const delayMs = random.pick([0, 0, 50, 700]);
     const options = {
-      id: String(value),
+      id: random.chance(0.5) ? String(value) : undefined,
       delayMs,
       attempts: attemptsOf(value),
       backoffMs: random.pick([0, 100]),
@@ -115,7 +118,7 @@ function produce(
     await load.ask(NAME, own, { op: "add", key: NAME, value }, async () => (await add(), {}));
   };
   const processes = Array.from({ length: 5 }, () => load.newProcess());
-  // Several jobs at once make the workers put several claims into one transaction.
+  // Several jobs at once make the workers list several entries in one claim.
   load.loop(random, Math.max(200, 2 * pauseMs), async () => {
     await Promise.all(processes.slice(0, random.pick([1, 1, 2, 5])).map(addOne));
   });
@@ -172,32 +175,4 @@ function refuseOverlaps({ load }: Stage): (job: Job) => () => void {
     running.add(job);
     return () => void running.delete(job);
   };
-}
-
-/** Follows the stored claims: none may replace a live one, and no entry may end without its claim. */
-async function observeClaims({ load }: Stage, client: Client): Promise<void> {
-  while (!load.isEnding) {
-    const live = new Set<string>();
-    try {
-      const watch = client.watch({ start: CLAIMS, end: `${ENTRIES}~` }, { signal: load.signal });
-      for await (const events of watch.transactions()) checkClaims(events, live);
-    } catch (error) {
-      if (error !== load.signal.reason) unlessOfClient(error);
-      await pause(100);
-    }
-  }
-}
-
-function checkClaims(events: readonly WatchEvent<string>[], live: Set<string>): void {
-  const deleted = new Set(events.flatMap(({ key, kind }) => (kind === "delete" ? [key] : [])));
-  for (const { key, kv, revision } of events) {
-    const id = key.slice(key.lastIndexOf("/") + 1);
-    if (key.startsWith(ENTRIES) && kv === null && !deleted.has(CLAIMS + key.slice(ENTRIES.length)))
-      throw new Error(`revision ${revision} ends an attempt at job ${id} that has no claim`);
-    if (!key.startsWith(CLAIMS)) continue;
-    if (kv === null) live.delete(id);
-    else if (kv.version > 1 || live.has(id))
-      throw new Error(`revision ${revision} gives job ${id} a second live claim`);
-    else live.add(id);
-  }
 }

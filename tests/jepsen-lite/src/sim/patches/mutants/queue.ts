@@ -4,32 +4,35 @@ import type { Mutant } from "@raftkv/kit";
 const at = (file: string): string => `client/src/queue/${file}.ts`;
 
 export const QUEUE_MUTANTS: readonly Mutant[] = [
-  mutant("C15", "a job ends without the compare on its claim", at("job-run"), [
-    ".if(compare(claimKey).modRevision.equals(revision), ...reads)",
+  mutant("C15", "a job ends without the compare on its claim", at("batcher"), [".if(this.#isAlive)", ""]),
+  mutant("C15", "a job ends without the compare on its entry", at("job-run"), [
+    ".if(this.#isUnchanged(), ...reads)",
     ".if(...reads)",
   ]),
-  mutant("C15", "a job is claimed although another worker holds it", at("claim"), [
-    ".if(...isFree)",
-    ".if(written.greaterThan(0))",
-  ]),
   mutant("C15", "a job ends although the handler's reads have changed", at("job-run"), [
-    ".if(compare(claimKey).modRevision.equals(revision), ...reads)",
-    ".if(compare(claimKey).modRevision.equals(revision))",
+    ".if(this.#isUnchanged(), ...reads)",
+    ".if(this.#isUnchanged())",
   ]),
-  // The workload replaces its workers often, which frees a forgotten claim before anybody misses it.
+  mutant("C15", "the loser of a claim runs the job too", at("holdings"), ["key !== claim.key", "false"]),
+  mutant("C15", "a claim is deleted while it holds a job", at("holdings"), ["open: size + 1", "open: size"]),
+  mutant("C15", "the attempt of a dead worker is not counted", at("job-run"), [
+    "{ ...this.#job, failed: this.#attempt }",
+    "this.#job",
+  ]),
+  // A loser's claim seldom outlives its worker while the winner's handler still runs.
   ...noticedBy(
-    "packages/client/test/queue/queue.sim.test.ts",
-    mutant("C15", "a worker forgets a claim whose reply was lost", at("claim"), [
-      "wasInDoubt ||= isInDoubt;",
-      "",
+    "packages/client/test/queue/faults.sim.test.ts",
+    mutant("C15", "a dead worker's claim returns a job that it had lost", at("shift"), [
+      "claims.heldBy(claim)",
+      "claim.versions",
     ]),
   ),
-  mutant("C15", "a worker overlooks a job that returns behind its cursor", at("backlog"), [
-    '(prefix === due) === (kind === "put")',
-    'prefix === due && kind === "put"',
+  mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("backlog"), [
+    "else this.#released.add(name);",
+    "",
   ]),
   mutant("C15", "a handler is not told that its lease is lost", at("shift"), [
-    "for (const run of this.#held.values()) run.abort(reason);",
+    "for (const run of this.#running.runs) run.abort(reason);",
     "",
   ]),
 ];

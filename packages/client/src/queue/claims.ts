@@ -1,0 +1,108 @@
+// A claim is a key that lists versions of entries. Any worker may write one without a condition, and the oldest claim
+// that lists a version holds it. A claim is deleted only when every version that it holds is gone. The holder of a
+// version therefore never changes, and a claim that comes too late, or comes twice, holds nothing (C15).
+import { asBuffer } from "../key-value-forms.js";
+import type { KeyValue } from "../key-value.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
+import type { QueueContext } from "./context.js";
+import { endOf, entryOf, nameOf } from "./layout.js";
+import type { Entry, Layout } from "./layout.js";
+
+export interface Claim {
+  readonly key: string;
+  /** The name of the shift that wrote the claim. */
+  readonly shift: string;
+  readonly versions: readonly string[];
+}
+
+/** All claims of a queue, and the shifts whose lease is alive. */
+export class Claims {
+  /** The revision at which the claims were read. */
+  readonly revision: number;
+  readonly #layout: Layout;
+  readonly #byKey = new Map<string, Claim>();
+  /** The claims that list each version, oldest first. */
+  readonly #byVersion = new Map<string, readonly Claim[]>();
+  readonly #liveShifts = new Set<string>();
+
+  private constructor(layout: Layout, revision: number) {
+    this.#layout = layout;
+    this.revision = revision;
+  }
+
+  static async read({ client, layout }: QueueContext, options: RequestOptions): Promise<Claims> {
+    const range = { start: layout.claim, end: endOf(layout.claimer) };
+    const { entries, revision } = await client.getRange(range, options);
+    const claims = new Claims(layout, revision);
+    for (const kv of entries.toSorted((a, b) => a.createRevision - b.createRevision))
+      claims.apply(kv.key, kv);
+    return claims;
+  }
+
+  /** Lists the claims, oldest first. */
+  all(): Iterable<Claim> {
+    return this.#byKey.values();
+  }
+
+  isAlive(shift: string): boolean {
+    return this.#liveShifts.has(shift);
+  }
+
+  /** The answer is meaningful only while the version exists. */
+  holderOf(version: string): Claim | null {
+    return this.#byVersion.get(version)?.[0] ?? null;
+  }
+
+  /** Returns the versions that a claim holds, and perhaps some that are gone. */
+  heldBy(claim: Claim): string[] {
+    return claim.versions.filter((version) => this.holderOf(version) === claim);
+  }
+
+  heldByLiveShifts(): string[] {
+    return [...this.all()].flatMap((claim) => (this.isAlive(claim.shift) ? this.heldBy(claim) : []));
+  }
+
+  /** Applies the change of any key. Returns the claim that it creates, or null. */
+  apply(key: string, kv: KeyValue | null): Claim | null {
+    const { claim, claimer } = this.#layout;
+    if (key.startsWith(claim)) return kv === null ? this.#delete(key) : this.#add(key, kv);
+    if (key.startsWith(claimer)) this.#liveShifts[kv === null ? "delete" : "add"](key.slice(claimer.length));
+    return null;
+  }
+
+  #add(key: string, kv: KeyValue): Claim | null {
+    // A claim whose reply was lost is written again, and keeps its age.
+    if (this.#byKey.has(key)) return null;
+    const shift = key.slice(this.#layout.claim.length, key.lastIndexOf("/"));
+    const claim = { key, shift, versions: asBuffer(kv.value).toString().split("\n") };
+    this.#byKey.set(key, claim);
+    for (const version of claim.versions)
+      this.#byVersion.set(version, this.#byVersion.get(version)?.concat(claim) ?? [claim]);
+    return claim;
+  }
+
+  #delete(key: string): null {
+    for (const version of this.#byKey.get(key)?.versions ?? []) {
+      const others = this.#byVersion.get(version)?.filter((claim) => claim.key !== key) ?? [];
+      if (others.length === 0) this.#byVersion.delete(version);
+      else this.#byVersion.set(version, others);
+    }
+    this.#byKey.delete(key);
+    return null;
+  }
+}
+
+/** Reads those of the given versions that still exist. */
+export async function readVersions(
+  { client, layout }: QueueContext,
+  versions: readonly string[],
+  options: GetOptions,
+): Promise<Entry[]> {
+  const read = async (version: string): Promise<Entry[]> => {
+    const name = nameOf(version);
+    const kv = await client.get(layout.due + name, options);
+    const entry = kv === null ? null : entryOf(name, kv);
+    return entry?.version === version ? [entry] : [];
+  };
+  return (await Promise.all(versions.map(read))).flat();
+}

@@ -1,0 +1,68 @@
+// Checks every revision of a queue's stored keys against C15. It shares no code with the queue.
+import { setTimeout as pause } from "node:timers/promises";
+import { RaftKvError } from "@raftkv/client";
+import type { Client, KeyValue, WatchEvent } from "@raftkv/client";
+import { CLAIMERS, CLAIMS, ENTRIES } from "./queue-worker.js";
+import type { Stage } from "./workload.js";
+
+const KEYS = { start: CLAIMS, end: `${ENTRIES}~` };
+
+type Stored = Map<string, KeyValue<string>>;
+
+export async function observeClaims(load: Stage["load"], client: Client): Promise<void> {
+  const { signal } = load;
+  while (!load.isEnding) {
+    try {
+      const { entries, revision } = await client.getRange(KEYS, { signal });
+      const stored: Stored = new Map(entries.map((kv) => [kv.key, kv]));
+      const watch = client.watch(KEYS, { fromRevision: revision + 1, signal });
+      for await (const events of watch.transactions()) checkRevision(events, stored);
+    } catch (error) {
+      if (error !== signal.reason && !(error instanceof RaftKvError)) throw error;
+      await pause(100);
+    }
+  }
+}
+
+function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): void {
+  const changed = new Map(events.map(({ key, kv }) => [key, kv]));
+  const claims = [...stored.values()].filter(({ key }) => key.startsWith(CLAIMS));
+  claims.sort((a, b) => a.createRevision - b.createRevision);
+  const holderOf = ({ key, modRevision }: KeyValue<string>): string | undefined => {
+    const line = `${key.slice(ENTRIES.length)} ${modRevision}`;
+    return claims.find((claim) => claim.text().split("\n").includes(line))?.key;
+  };
+  for (const { key, kv, revision } of events) {
+    const before = stored.get(key);
+    if (before === undefined) continue;
+    const fail = (what: string): never => {
+      throw new Error(`revision ${revision} ${what}: ${key}`);
+    };
+    if (key.startsWith(CLAIMS) && kv === null) {
+      for (const line of before.text().split("\n")) {
+        const entry = stored.get(ENTRIES + line.split(" ")[0]);
+        if (entry !== undefined && !changed.has(entry.key) && holderOf(entry) === key)
+          fail("deletes a claim that holds a job");
+      }
+    } else if (key.startsWith(ENTRIES)) {
+      const holder = holderOf(before) ?? fail("ends an attempt that has no claim");
+      const [id, failed] = headerOf(before);
+      if (stored.has(CLAIMERS + holder.split("/").at(-2))) {
+        if (kv !== null) fail("takes a job from a live claim");
+        continue;
+      }
+      // The holder is dead, so the job can only return or die, and its attempt counts.
+      const deadKey = ENTRIES.replace(/due\/$/, "dead/") + (id ?? key.slice(ENTRIES.length));
+      const after = kv ?? changed.get(deadKey) ?? fail("ends an attempt that has no claim any more");
+      if (headerOf(after)[1] !== failed + 1) fail("does not count the attempt of a dead worker");
+    }
+  }
+  for (const [key, kv] of changed) {
+    if (kv === null) stored.delete(key);
+    else stored.set(key, kv as KeyValue<string>);
+  }
+}
+
+function headerOf(kv: KeyValue): [id: string | null, failed: number] {
+  return JSON.parse(kv.text().split("\n")[0] ?? "") as [string | null, number];
+}
