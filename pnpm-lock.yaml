@@ -188,6 +188,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../client
+      '@raftkv/console':
+        specifier: workspace:*
+        version: link:../console
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../etcd
@@ -247,6 +250,37 @@ importers:
       zod:
         specifier: ^4.6.7
         version: 4.6.7
+
+  packages/console:
+    dependencies:
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../fsm
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../node
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../store
+    devDependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../../tests/kit
+      diff:
+        specifier: ^10.0.1
+        version: 10.0.1
+      preact:
+        specifier: ^11.3.0
+        version: 11.3.0
+      uplot:
+        specifier: ^1.6.32
+        version: 1.6.32
 
   packages/etcd:
     dependencies:
@@ -1306,6 +1340,9 @@ packages:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
 
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
+
   diff@9.0.0:
     resolution: {integrity: sha512-svtcdpS8CgJyqAjEQIXdb3OjhFVVYjzGAPO8WGCmRbrml64SPw/jJD4GoE98aR7r25A0XcgrK3F02yw9R/vhQw==}
     engines: {node: '>=0.3.1'}
@@ -1678,6 +1715,14 @@ packages:
     engines: {node: '>=20'}
     hasBin: true
 
+  preact@11.3.0:
+    resolution: {integrity: sha512-wVrk8JgYg6prRFvdGssPI+ZDFNKc5sAlihtovQ/9ZiLYgqctQMGCzlXuPUeYuAO7WwjTPLhvsrD+xMrHZqdKfg==}
+    peerDependencies:
+      preact-render-to-string: '>=6.7.0'
+    peerDependenciesMeta:
+      preact-render-to-string:
+        optional: true
+
   process-warning@5.1.1:
     resolution: {integrity: sha512-oCkNVj4OKnKEcocVBcDfiIugN1/cE6rgfT3nCtzeqZPA8+rIxMaQ0xXzIkGP8Gj2qUaP1UR7uhJ1VD8lUCpzCg==}
 
@@ -1868,6 +1913,9 @@ packages:
   unpipe@1.0.0:
     resolution: {integrity: sha512-pjy2bYhSsufwWlKwPc+l3cN7+wuJlK6uz0YdJEOlQDbl6jo/YlPi4mb8agUkVC8BF7V8NuzeyPNqRksA3hztKQ==}
     engines: {node: '>= 0.8'}
+
+  uplot@1.6.32:
+    resolution: {integrity: sha512-KIMVnG68zvu5XXUbC4LQEPnhwOxBuLyW1AHtpm6IKTXImkbLgkMy+jabjLgSLMasNuGGzQm/ep3tOkyTxpiQIw==}
 
   vary@1.1.2:
     resolution: {integrity: sha512-BNGbWLfd0eUPabhkXUVm0j8uuvREyTh5ovRa/dyow/BqAbZJyC+5fU+IzQOzmAKzYqYRAISoRhdQr3eIZ/PXqg==}
@@ -2518,6 +2566,8 @@ snapshots:
   detect-libc@2.1.2:
     optional: true
 
+  diff@10.0.1: {}
+
   diff@9.0.0: {}
 
   dunder-proto@1.0.1:
@@ -2941,6 +2991,8 @@ snapshots:
 
   playwright-core@1.66.1: {}
 
+  preact@11.3.0: {}
+
   process-warning@5.1.1: {}
 
   prom-client@15.1.3:
@@ -3186,6 +3238,8 @@ snapshots:
   undici-types@6.21.0: {}
 
   unpipe@1.0.0: {}
+
+  uplot@1.6.32: {}
 
   vary@1.1.2: {}
 

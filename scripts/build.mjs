@@ -9,11 +9,22 @@ import { withProgress } from "./progress.mjs";
 export const TSC = join("node_modules", "typescript", "bin", "tsc");
 export const BUNDLE = join("packages", "cli", "dist", "bundle");
 export const BUNDLER = join("scripts", "bundle.mjs");
+export const PAGE_SOURCES = join("packages", "console", "page");
+export const PAGE = join("packages", "console", "dist", "page.json");
 const SYSTEMD = join("contrib", "systemd");
 
 /** Returns the files that `raftkv setup` hands out. They are shipped in the bundle's folder. */
 export function setupFiles() {
   return existsSync(SYSTEMD) ? readdirSync(SYSTEMD).map((name) => join(SYSTEMD, name)) : [];
+}
+
+/** Returns the source files of the console's page, in a fixed order. */
+export function pageFiles() {
+  const names = existsSync(PAGE_SOURCES) ? readdirSync(PAGE_SOURCES, { recursive: true }) : [];
+  return names
+    .filter((name) => name.includes("."))
+    .map((name) => join(PAGE_SOURCES, name))
+    .toSorted();
 }
 
 /** Pairs of a source folder and its output folder. */
@@ -80,22 +91,24 @@ function recordBuild() {
   for (const out of projectFolders().flatMap((folder) => OUTPUTS.map(([, to]) => join(folder, to)))) {
     const hash = buildInfoHash(out);
     if (hash !== null)
-      record[out] = { hash, files: inventoryOf(out, (path) => /\.(?:map|tsbuildinfo)$/.test(path)) };
+      record[out] = { hash, files: inventoryOf(out, (path) => /\.(?:map|tsbuildinfo|json)$/.test(path)) };
   }
   writeRecord(RECORD, record);
 }
 
-/** Bundles the command, unless the bundle is intact and its inputs are unchanged. Resolves with an exit code. */
+/** Bundles the command and the page, unless they are intact and their inputs are unchanged. Resolves with an exit code. */
 async function bundle() {
   const inputs = createHash("sha256").update(readFileSync(BUNDLER)).update(readFileSync("pnpm-lock.yaml"));
   for (const folder of productFolders()) inputs.update(buildInfoHash(join(folder, "dist")) ?? "");
-  for (const file of setupFiles()) inputs.update(readFileSync(file));
+  for (const file of [...setupFiles(), ...pageFiles()]) inputs.update(readFileSync(file));
   const hash = inputs.digest("hex");
   const record = readRecord(BUNDLE_RECORD);
   if (record?.hash === hash && firstDamaged(record.files) === null) return 0;
   rmSync(BUNDLE_RECORD, { force: true });
   const code = await withProgress("bundling", () => runUnderLock(process.execPath, [BUNDLER]));
-  if (code === 0) writeRecord(BUNDLE_RECORD, { hash, files: inventoryOf(BUNDLE, () => false) });
+  const page = () => inventoryOf(dirname(PAGE), (path) => !path.endsWith(PAGE));
+  if (code === 0)
+    writeRecord(BUNDLE_RECORD, { hash, files: { ...inventoryOf(BUNDLE, () => false), ...page() } });
   return code;
 }
 

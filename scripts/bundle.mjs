@@ -1,9 +1,9 @@
 // Bundles the compiled command into a few CommonJS files, which packages/cli/bin loads (decision 0007).
-// The build runs this file in the root of the checkout.
+// It also bundles the console's page. The build runs this file in the root of the checkout.
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve, sep } from "node:path";
 import { rolldown } from "rolldown";
-import { BUNDLE, setupFiles } from "./build.mjs";
+import { BUNDLE, PAGE, PAGE_SOURCES, pageFiles, setupFiles } from "./build.mjs";
 
 const CLI = resolve("packages/cli/dist");
 const MAIN = join(CLI, "main.js");
@@ -127,6 +127,35 @@ function licenseNotices(chunks) {
   return notices.toSorted().join("\n\n");
 }
 
+/** Writes the files of the console's page as one JSON object, which a node reads when a browser first asks. */
+async function bundlePage() {
+  const build = await rolldown({
+    input: join(PAGE_SOURCES, "main.tsx"),
+    platform: "browser",
+    transform: { target: "es2022" },
+  });
+  const { output } = await build.generate({ format: "esm", minify: true, comments: false });
+  await build.close();
+  const read = (path) => readFileSync(path, "utf8");
+  const styles = [join(PAGE_SOURCES, "../node_modules/uplot/dist/uPlot.min.css"), ...pageFiles()]
+    .filter((path) => path.endsWith(".css"))
+    // The shared rules come before those of the views, which may override them.
+    .toSorted(
+      (one, other) =>
+        one.includes("/page/") - other.includes("/page/") || one.split(sep).length - other.split(sep).length,
+    );
+  const page = {
+    "index.html": read(join(PAGE_SOURCES, "index.html")),
+    "icon.svg": read(join(PAGE_SOURCES, "icon.svg")),
+    "page.js": output[0].code,
+    "page.css": styles.map(read).join("\n"),
+    "licenses.txt": licenseNotices(output),
+  };
+  writeFileSync(`${PAGE}.new`, JSON.stringify(page));
+  renameSync(`${PAGE}.new`, PAGE);
+}
+
+await bundlePage();
 const chunks = (
   await Promise.all([
     chunksOf("command", MAIN, [MAIN], []),

@@ -19,14 +19,15 @@ const MAY_IMPORT = {
   node: ["raft", "fsm", "store", "protocol"],
   etcd: ["protocol", "node", "fsm", "store"],
   http: ["client"],
-  cli: ["node", "etcd", "client", "http"],
+  console: ["protocol", "node", "fsm", "store"],
+  cli: ["node", "etcd", "console", "client", "http"],
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;
 
 /** The source folders outside `packages`. */
 const OTHER_SOURCES = ["scripts", "tests", "bench", "examples"];
 const SKIPPED = new Set(["node_modules", "dist", "dist-test"]);
-const SOURCE_FILE = /\.(?:ts|mts|cts|js|mjs|cjs)$/;
+const SOURCE_FILE = /\.(?:tsx?|mts|cts|js|mjs|cjs)$/;
 const TEST_FILE = /(?:^|\/)tests?\/|\.test\.[a-z]+$/;
 
 const packageName = (folder) => (folder === "raft" ? "raft-ts" : `@raftkv/${folder}`);

@@ -7,7 +7,19 @@ import { pruneOutputs } from "./build.mjs";
 import { styleProblems } from "./style.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-const PACKAGES = ["raft", "store", "checker", "protocol", "fsm", "client", "node", "etcd", "http", "cli"];
+const PACKAGES = [
+  "raft",
+  "store",
+  "checker",
+  "protocol",
+  "fsm",
+  "client",
+  "node",
+  "etcd",
+  "http",
+  "console",
+  "cli",
+];
 
 describe("the style check", () => {
   let root = "";

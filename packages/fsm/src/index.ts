@@ -64,4 +64,4 @@ export type { Rights } from "./auth/rights.js";
 export { MEMBER_USER, ROOT } from "./auth/users.js";
 export type { User, UsersView } from "./auth/users.js";
 export type { Secret, UsersChange } from "./auth/users-change.js";
-export { dueTimeOf } from "./state/lease-numbers.js";
+export { DUE_MARKS_FROM, HANDLES_FROM, dueTimeOf } from "./state/lease-numbers.js";

@@ -1,13 +1,15 @@
-// This module is `raftkv/node`. It adds etcd's API to the protocols that a node serves.
+// This module is `raftkv/node`. It adds etcd's API and the console to the protocols that a node serves.
+import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
 import * as plain from "@raftkv/node";
 import type { NodeParts, RunningNode, StartOptions, TestCluster, TestClusterOptions } from "@raftkv/node";
 
 export * from "@raftkv/node";
 
-/** Adds etcd's API to `parts`, unless `parts` has a `lendTo` field, which 0.2.0 programs set to disable that API. */
+/** Adds both protocols, unless `parts` has a `lendTo` field, which 0.2.0 programs set to choose the protocols. */
 function withProtocols(parts: NodeParts): NodeParts {
-  return "lendTo" in parts ? parts : { ...parts, protocols: [etcdApi, ...(parts.protocols ?? [])] };
+  if ("lendTo" in parts) return parts;
+  return { ...parts, protocols: [etcdApi, ...(parts.protocols ?? []), consoleProtocol] };
 }
 
 /** Runs a node as the only job of this process, until a signal or a failure stops the process. */

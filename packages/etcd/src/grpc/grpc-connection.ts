@@ -194,7 +194,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       // A rendered page stays in memory until the client reads it, and no other limit covers that memory. So abort the
       // response if the client already has too much unread data.
       else if (this.backlogBytes >= this.shared.limits.backlogBytes) response.destroy();
-      else this.host.page(request.resume(), response);
+      else this.host.page(request, response);
     };
     const { socket, streams } = this;
     const { windowBytes } = this.shared.limits.http2;

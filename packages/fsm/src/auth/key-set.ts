@@ -26,6 +26,15 @@ export class KeySet {
     return this.has(start) && reaches(this.#lastFrom(start, 0, start.length)?.end ?? null, end);
   }
 
+  /** Returns the first stretch of a range that is in the set, or null if there is none. */
+  firstPartOf({ start, end }: KeyRange): KeyRange | null {
+    const own = this.#ranges.find((range) => range.end === null || compareBytes(range.end, start) > 0);
+    if (own === undefined) return null;
+    const from = compareBytes(own.start, start) > 0 ? own.start : start;
+    if (end !== null && compareBytes(from, end) >= 0) return null;
+    return { start: from, end: reaches(own.end, end) ? end : own.end };
+  }
+
   /** Returns the last range that starts at or before the key. */
   #lastFrom(source: Uint8Array, from: number, to: number): KeyRange | undefined {
     let low = 0;

@@ -50,6 +50,8 @@ async function answer(
   response: ServerResponse,
   protocols: CombinedHandler,
 ): Promise<void> {
+  if (protocols.ownPage(request, response)) return;
+  request.resume();
   const url = targetOf(request);
   if (url === null) {
     json(response, 400, { error: `${request.url} is not a valid request target` });

@@ -11,6 +11,7 @@ import type { NativeSink } from "./watches.js";
 const LEADERS_OPS: ReadonlySet<number> = new Set([
   Op.leaseTimeToLive,
   Op.leaseList,
+  Op.keyTimeToLive,
   Op.memberList,
   Op.memberChange,
   Op.leaderTransfer,

@@ -16,6 +16,11 @@ export interface ProtocolHandler {
   call?(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void;
   /** Answers a request for a page, or returns false if the protocol has no such page. */
   page?(request: IncomingMessage, response: ServerResponse): boolean;
+  /**
+   * Like `page`, but is asked first, for any method, and before the node checks a login. The protocol must authorize
+   * the request itself.
+   */
+  ownPage?(request: IncomingMessage, response: ServerResponse): boolean;
   /** Returns extra fields for the `/health` response. */
   health?(query: URLSearchParams): Readonly<Record<string, string>>;
   /** Returns the number of finished calls, by method and status name. */
@@ -63,6 +68,7 @@ export function combineHandlers(handlers: readonly ProtocolHandler[]): CombinedH
     isCall: (request) => claimant(request) !== undefined,
     call: (request, response, host) => claimant(request)?.call?.(request, response, host),
     page: (request, response) => handlers.some((handler) => handler.page?.(request, response) === true),
+    ownPage: (request, response) => handlers.some((handler) => handler.ownPage?.(request, response) === true),
     health: (query) => Object.assign({}, ...handlers.map((handler) => handler.health?.(query))),
     callCounts: () => handlers.flatMap((handler) => [...(handler.callCounts?.() ?? [])]),
     goAway: () => handlers.forEach((handler) => handler.goAway?.()),

@@ -40,3 +40,11 @@ export function isLoopback(host: string): boolean {
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || (isIP(host) === 6 && /^[0:]+$/.test(host));
 }
+
+/** Returns the host names in a list, whose entries may also be pasted URLs. Returns null if an entry names no host. */
+export function parseHostNames(text: string): string[] | null {
+  const entries = text.split(/[\s,]+/).filter((entry) => entry !== "");
+  const urls = entries.map((entry) => (entry.includes("://") ? entry : `http://${entry}`));
+  if (!urls.every((url) => URL.canParse(url) && !url.includes("*"))) return null;
+  return urls.map((url) => new URL(url).hostname);
+}

@@ -2,7 +2,14 @@ import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { openConfigFile } from "./config-file.js";
 import { directoryPath } from "./given-path.js";
-import { HOST_PORT_ALLOWED, formatHostPort, isLoopback, isWildcard, parseHostPort } from "./host-port.js";
+import {
+  HOST_PORT_ALLOWED,
+  formatHostPort,
+  isLoopback,
+  isWildcard,
+  parseHostNames,
+  parseHostPort,
+} from "./host-port.js";
 import type { HostPort } from "./host-port.js";
 import { knobAllowed, parseKnob } from "./knobs/knob.js";
 import { AUTO_DEFAULTS, KNOBS } from "./knobs/knobs.js";
@@ -49,6 +56,10 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly logStyle?: LogStyle;
   /** Defaults to `on`. */
   readonly etcdApi?: "on" | "off";
+  /** By default the console is read-only if the address is not loopback and users are off, and otherwise on. */
+  readonly console?: "off" | "read-only" | "on" | null;
+  /** Further host names under which browsers may reach the node. */
+  readonly consoleHosts?: readonly string[];
   /** Defaults to `anybody`. */
   readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
   readonly authWithoutPeerTls?: boolean;
@@ -110,6 +121,10 @@ function parseOnOff(text: string): "on" | "off" | null {
   const word = text.trim().toLowerCase();
   if (["on", "true", "1"].includes(word)) return "on";
   return ["off", "false", "0"].includes(word) ? "off" : null;
+}
+
+function parseConsole(text: string): "off" | "read-only" | "on" | null {
+  return /^read-?only$/i.test(text.trim()) ? "read-only" : parseOnOff(text);
 }
 
 function readDataDir(settings: Settings): string {
@@ -321,6 +336,8 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     logLevel,
     logStyle: settings.parsed("logStyle", LOG_STYLES.join(", "), parseLogStyle) ?? "auto",
     etcdApi: settings.parsed("etcdApi", "on or off", parseOnOff) ?? "on",
+    console: settings.parsed("console", "off, read-only or on", parseConsole),
+    consoleHosts: settings.parsed("consoleHosts", "host names, separated by commas", parseHostNames) ?? [],
     statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     ...knobs,

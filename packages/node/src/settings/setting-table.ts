@@ -61,6 +61,10 @@ export const SETTINGS = {
     },
   ),
   etcdApi: text("serve etcd's v3 API on the client address: on or off", { fallback: "on" }),
+  console: text(
+    "serve the web console: off, read-only or on; the default is read-only if the address is not loopback and users are off, otherwise on",
+  ),
+  consoleHosts: text("further names under which browsers reach this node, such as a proxy's: NAME,…"),
   fsmSyncMode: text("sync or nosync: whether to fsync each write to the store; the log is always synced", {
     fallback: "nosync",
   }),

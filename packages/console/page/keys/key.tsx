@@ -1,0 +1,140 @@
+import { useRef, useState } from "preact/hooks";
+import { CallError, call, useLoad } from "../parts/calls.js";
+import type { Result } from "../parts/calls.js";
+import { duration } from "../parts/format.js";
+import { Await, Confirm, Empty, Facts, Panel } from "../parts/notices.js";
+import { go, hrefOf } from "../parts/route.js";
+import type { Params } from "../parts/route.js";
+import { useSession } from "../parts/session.js";
+import { Text, Value } from "../parts/text.js";
+import { Editor, useDraft } from "./editor.js";
+import { Versions } from "./versions.js";
+
+export type Entry = NonNullable<Result<"get">["entry"]> & { readonly value: string };
+
+interface KeyProps {
+  readonly name: string;
+  /** The revision of the earlier version that is open, or 0. */
+  readonly revision: number;
+  readonly here: Params;
+  readonly closed: string;
+  readonly onChanged: () => void;
+}
+
+export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
+  const { isReadOnly } = useSession();
+  const loaded = useLoad<{ entry: Entry | null; mayWrite: boolean }>(
+    name,
+    async (signal, previous) => {
+      const known = previous?.entry;
+      const { entry, mayWrite } = await call(
+        "get",
+        { key: name, revision: 0, known: known?.modRevision ?? 0 },
+        signal,
+      );
+      return { mayWrite, entry: entry && { ...entry, value: entry.value ?? known?.value ?? "" } };
+    },
+    1_000,
+  );
+  const entry = loaded.data?.entry ?? null;
+  const mayChange = loaded.data?.mayWrite === true && !isReadOnly;
+  const [draft, setDraft] = useDraft(name);
+  const [doomed, setDoomed] = useState<Entry | null>(null);
+  // The versions of a key that has been deleted can be found only from a revision at which it existed.
+  const lastSeen = useRef(revision);
+  if (entry !== null) lastSeen.current = entry.modRevision;
+  const changed = (): void => {
+    loaded.reload();
+    onChanged();
+  };
+  const remove = async ({ modRevision }: Entry): Promise<void> => {
+    if (!(await call("remove", { key: name, modRevision })).isDone) throw changedMeanwhile();
+    changed();
+  };
+  const restore = async (value: string, over: Entry | null): Promise<void> => {
+    if (!(await call("put", { key: name, value, modRevision: over?.modRevision ?? 0, ttlMs: 0 })).isDone)
+      throw changedMeanwhile();
+    changed();
+    go("keys", { ...here, key: name });
+  };
+  const actions = (
+    <>
+      {mayChange && entry !== null && draft === null && (
+        <>
+          <button onClick={() => setDraft({ base: entry, text: null, isHex: null })}>Edit</button>
+          <button onClick={() => setDoomed(entry)}>Delete…</button>
+        </>
+      )}
+      <a class="button" href={closed}>
+        Close
+      </a>
+    </>
+  );
+  return (
+    <div class="stack">
+      <Panel
+        title={
+          <span class="mono">
+            <Text bytes={name} />
+          </span>
+        }
+        actions={actions}
+      >
+        <Await of={loaded}>
+          {() => (
+            <>
+              {entry !== null && <Facts of={factsOf(entry)} />}
+              {draft !== null ? (
+                <Editor name={name} draft={draft} current={entry} setDraft={setDraft} onSaved={changed} />
+              ) : entry !== null ? (
+                <Value bytes={entry.value} />
+              ) : (
+                <Empty>This key does not exist. It may have been deleted, or have expired.</Empty>
+              )}
+            </>
+          )}
+        </Await>
+      </Panel>
+      {loaded.data !== undefined && lastSeen.current !== 0 && (
+        <Versions
+          name={name}
+          newest={lastSeen.current}
+          chosen={revision}
+          current={entry}
+          hrefOf={(at) => hrefOf("keys", { ...here, key: name, revision: at === 0 ? "" : String(at) })}
+          onRestore={mayChange ? restore : null}
+        />
+      )}
+      {doomed !== null && (
+        <Confirm
+          title="Delete 1 key?"
+          verb="Delete"
+          isDangerous
+          act={() => remove(doomed)}
+          onClose={() => setDoomed(null)}
+        >
+          <p class="mono">
+            <Text bytes={name} />
+          </p>
+        </Confirm>
+      )}
+    </div>
+  );
+}
+
+function factsOf({ createRevision, expires, lease, modRevision, remainingMs, version }: Entry) {
+  return {
+    Version: version,
+    "Changed at revision": modRevision,
+    "Created at revision": createRevision,
+    Expires: !expires ? "never" : remainingMs === null ? "at an unknown time" : `in ${duration(remainingMs)}`,
+    ...(lease === 0 ? {} : { Lease: <a href={hrefOf("leases", { from: String(lease) })}>{lease}</a> }),
+  };
+}
+
+function changedMeanwhile(): CallError {
+  return new CallError(
+    "CONFLICT",
+    "Somebody has changed the key meanwhile, so nothing was done. Cancel, and look at it again.",
+  );
+}

@@ -1,0 +1,167 @@
+import { useState } from "preact/hooks";
+import type { Row } from "../../src/calls/key-lists.js";
+import { fromText, toLossyText } from "../parts/bytes.js";
+import { counted, number, size } from "../parts/format.js";
+import { Empty, Pager, Problem, Table, onSubmit } from "../parts/notices.js";
+import { countIn, go, hrefOf } from "../parts/route.js";
+import type { Params } from "../parts/route.js";
+import { useSession } from "../parts/session.js";
+import { Text } from "../parts/text.js";
+import { NewKey } from "./editor.js";
+import { Key } from "./key.js";
+import { useListing } from "./listing.js";
+import { DeletePrefix, ExportPrefix } from "./prefix.js";
+
+export function Keys({ params }: { params: Params }) {
+  const { find = "", from = "", key, prefix = "" } = params;
+  const { isReadOnly, isRoot } = useSession();
+  const [round, setRound] = useState(0);
+  const [asking, ask] = useState<"delete" | "export" | null>(null);
+  const reload = (): void => setRound((count) => count + 1);
+  const text = toLossyText(find);
+  const { countAll, error, isDone, next, rows, searched } = useListing({ prefix, from, text }, round);
+  const here = { prefix, find, from };
+  const isNew = params["new"] !== undefined && !isReadOnly;
+  const closed = hrefOf("keys", here);
+  const none =
+    find !== ""
+      ? "No key contains this text"
+      : isRoot
+        ? "There are no keys"
+        : "There are no keys that you may read";
+  return (
+    <div class={key !== undefined || isNew ? "split open" : "split"}>
+      <section class="panel" aria-label="List of keys">
+        <div class="bar">
+          <Path prefix={prefix} />
+          <button onClick={reload}>Refresh</button>
+          <button onClick={() => ask("export")}>Export…</button>
+          {!isReadOnly && prefix !== "" && <button onClick={() => ask("delete")}>Delete all…</button>}
+          {!isReadOnly && (
+            <a class="button primary" href={hrefOf("keys", { ...here, new: "1" })}>
+              New key
+            </a>
+          )}
+        </div>
+        <form
+          class="bar"
+          role="search"
+          onSubmit={onSubmit((fields) => go("keys", { prefix, find: fromText(fields["find"] ?? "") }))}
+        >
+          <input
+            class="grow"
+            key={find + prefix}
+            name="find"
+            type="search"
+            defaultValue={text}
+            aria-label="Part of a key"
+            placeholder="Any part of a key ( / )"
+            spellcheck={false}
+          />
+          <button>Search</button>
+        </form>
+        {rows.length > 0 && (
+          <Table headings={["Key|half", "Value|wide-only", "Size|number fixed"]}>
+            {rows.map((row) => (
+              <KeyRow
+                key={row.key}
+                row={row}
+                here={here}
+                isOpen={row.kind === "key" && row.key === key}
+                onCount={() => countAll(row)}
+              />
+            ))}
+          </Table>
+        )}
+        {rows.length === 0 && error === null && (
+          <Empty>
+            {!isDone
+              ? "Loading…"
+              : next !== null
+                ? "Nothing was found so far."
+                : `${none}${prefix === "" ? "" : " under this prefix"}.`}
+          </Empty>
+        )}
+        <Problem error={error} />
+        {find !== "" && (
+          <p class="muted padded" role="status">
+            {isDone ? "Searched" : "Searching:"} {counted(searched, "key")}
+          </p>
+        )}
+        <Pager
+          first={from === "" ? null : hrefOf("keys", { prefix, find })}
+          next={next === null || !isDone ? null : hrefOf("keys", { ...here, from: next })}
+          labels={["First page", find === "" ? "Next page" : "Search on"]}
+        />
+      </section>
+      {isNew ? (
+        <NewKey key={prefix} here={here} onChanged={reload} />
+      ) : key === undefined ? (
+        <section class="panel placeholder" aria-label="Key">
+          <Empty>Choose a key to see its value and its earlier versions.</Empty>
+        </section>
+      ) : (
+        <Key
+          key={key}
+          name={key}
+          revision={countIn(params["revision"])}
+          here={here}
+          closed={closed}
+          onChanged={reload}
+        />
+      )}
+      {asking === "delete" && <DeletePrefix prefix={prefix} onClose={() => (ask(null), reload())} />}
+      {asking === "export" && <ExportPrefix prefix={prefix} onClose={() => ask(null)} />}
+    </div>
+  );
+}
+
+function Path({ prefix }: { prefix: string }) {
+  const parts = [...prefix.matchAll(/[^/]*\/|[^/]+$/g)];
+  return (
+    <nav class="path grow" aria-label="Prefix">
+      <a href={hrefOf("keys")}>All keys</a>
+      {parts.map(({ 0: part, index }) => (
+        <a key={index} class="mono" href={hrefOf("keys", { prefix: prefix.slice(0, index + part.length) })}>
+          <Text bytes={part} />
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function KeyRow({
+  here,
+  isOpen,
+  onCount,
+  row,
+}: {
+  row: Row;
+  here: Params;
+  isOpen: boolean;
+  onCount: () => void;
+}) {
+  const isFolder = row.kind === "folder";
+  const href = hrefOf("keys", isFolder ? { prefix: row.key } : { ...here, key: row.key });
+  return (
+    <tr class={isOpen ? "chosen" : undefined}>
+      <td class="mono cut">
+        <a href={href} class={isFolder ? "folder" : undefined} aria-current={isOpen ? "true" : undefined}>
+          <Text bytes={row.key.slice(here["prefix"]?.length) || row.key} />
+        </a>
+      </td>
+      <td class="mono cut muted wide-only">{!isFolder && <Text bytes={row.preview} of={row.bytes} />}</td>
+      <td class="number muted">
+        {!isFolder ? (
+          size(row.bytes)
+        ) : row.next === null ? (
+          counted(row.count, "key")
+        ) : (
+          <button class="plain" title="Count all" onClick={onCount}>
+            {number(row.count)}+ keys
+          </button>
+        )}
+      </td>
+    </tr>
+  );
+}

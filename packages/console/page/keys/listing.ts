@@ -1,0 +1,72 @@
+import { useEffect, useState } from "preact/hooks";
+import type { Row } from "../../src/calls/key-lists.js";
+import { call, whileMounted } from "../parts/calls.js";
+import type { CallError } from "../parts/calls.js";
+
+const PAGE_ROWS = 50;
+/** The page scans this many keys on its own for one search or one folder's count, and more only when asked. */
+const UNASKED = { searched: 1_000_000, counted: 50_000 };
+
+export interface Place {
+  readonly prefix: string;
+  readonly from: string;
+  /** The text to search for, or "" to browse. */
+  readonly text: string;
+}
+
+export interface Listing {
+  readonly rows: readonly Row[];
+  readonly next: string | null;
+  readonly searched: number;
+  readonly isDone: boolean;
+  readonly error: CallError | null;
+}
+
+const EMPTY: Listing = { rows: [], next: null, searched: 0, isDone: false, error: null };
+
+/** Fills one page step by step, and then counts its folders. A new `round` loads the same page again. */
+export function useListing(place: Place, round: number) {
+  const id = JSON.stringify(place);
+  const [state, setState] = useState({ id, listing: EMPTY });
+  const [counter, setCounter] = useState<((row: Row) => void) | null>(null);
+  useEffect(
+    () =>
+      whileMounted(async (signal) => {
+        let listing = EMPTY;
+        const show = (change: Partial<Listing>): void => {
+          listing = { ...listing, ...change };
+          if (!signal.aborted) setState({ id, listing });
+        };
+        const fail = (error: unknown): void => show({ error: error as CallError, isDone: true });
+        const counting = new Set<Row>();
+        const countOn = async (row: Row, max: number): Promise<void> => {
+          if (row.kind !== "folder" || counting.has(row)) return;
+          counting.add(row);
+          while (row.next !== null && row.count < max) {
+            const step = await call("count", { prefix: row.key, from: row.next, revision: 0 }, signal);
+            [row.count, row.next] = [row.count + step.count, step.next];
+            show({});
+          }
+          counting.delete(row);
+        };
+        setCounter(() => (row: Row) => void countOn(row, Infinity).catch(fail));
+        try {
+          for (let from: string | null = place.from; from !== null && !listing.isDone; from = listing.next) {
+            const given = { ...place, from, limit: PAGE_ROWS - listing.rows.length };
+            const step =
+              place.text === ""
+                ? { ...(await call("browse", given, signal)), searched: 0 }
+                : await call("search", given, signal);
+            const [rows, searched] = [[...listing.rows, ...step.rows], listing.searched + step.searched];
+            const isDone = step.next === null || rows.length >= PAGE_ROWS || searched >= UNASKED.searched;
+            show({ rows, searched, next: step.next, isDone });
+          }
+          for (const row of listing.rows) await countOn(row, UNASKED.counted);
+        } catch (error) {
+          fail(error);
+        }
+      }),
+    [id, round],
+  );
+  return { ...(state.id === id ? state.listing : EMPTY), countAll: (row: Row) => counter?.(row) };
+}

@@ -1,0 +1,138 @@
+import { useState } from "preact/hooks";
+import { call, useCall, useLoad } from "../parts/calls.js";
+import type { Result } from "../parts/calls.js";
+import { size } from "../parts/format.js";
+import { Await, Confirm, Empty, Panel, Table } from "../parts/notices.js";
+import { Text, Value } from "../parts/text.js";
+import { Difference } from "./difference.js";
+
+interface VersionsProps<Current> {
+  readonly name: string;
+  /** The revision of the newest version that the page knows. */
+  readonly newest: number;
+  readonly chosen: number;
+  readonly current: Current | null;
+  readonly hrefOf: (revision: number) => string;
+  /** Writes an earlier value over `over`. It is null if the user may not. */
+  readonly onRestore: ((value: string, over: Current | null) => Promise<void>) | null;
+}
+
+export function Versions<Current extends { value: string; modRevision: number }>(
+  props: VersionsProps<Current>,
+) {
+  const { chosen, current, hrefOf, name, newest } = props;
+  const [from, setFrom] = useState<number | null>(null);
+  // The list keeps its rows while a newer one loads, so that a busy key does not make it flicker.
+  const loaded = useLoad<Result<"versions"> & { revision: number }>(
+    [name, from],
+    async (signal, previous) => {
+      const revision = from ?? newest;
+      return previous?.revision === revision
+        ? previous
+        : { ...(await call("versions", { key: name, revision }, signal)), revision };
+    },
+    250,
+  );
+  return (
+    <>
+      {chosen !== 0 && <Earlier key={chosen} {...props} />}
+      <Panel title="Versions">
+        <Await of={loaded}>
+          {({ next, rows }) => (
+            <>
+              {rows.length > 0 && (
+                <Table
+                  headings={[
+                    "Version|fixed",
+                    "Value",
+                    "Revision|number fixed wide-only",
+                    "Size|number narrow",
+                  ]}
+                >
+                  {rows.map(({ bytes, modRevision, preview, version }) => (
+                    <tr key={modRevision} class={modRevision === chosen ? "chosen" : undefined}>
+                      <td>
+                        <a href={hrefOf(modRevision)}>Version {version}</a>
+                        {modRevision === current?.modRevision && <span class="muted"> now</span>}
+                      </td>
+                      <td class="mono cut muted">
+                        <Text bytes={preview} of={bytes} />
+                      </td>
+                      <td class="number muted wide-only">{modRevision}</td>
+                      <td class="number muted">{size(bytes)}</td>
+                    </tr>
+                  ))}
+                </Table>
+              )}
+              {next === null && rows.at(-1)?.version !== 1 && (
+                <p class="muted padded">Earlier versions have been compacted.</p>
+              )}
+              {(from !== null || next !== null) && (
+                <div class="bar">
+                  <span class="grow" />
+                  {from !== null && <button onClick={() => setFrom(null)}>Newest</button>}
+                  {next !== null && <button onClick={() => setFrom(next)}>Older</button>}
+                </div>
+              )}
+            </>
+          )}
+        </Await>
+      </Panel>
+    </>
+  );
+}
+
+function Earlier<Current extends { value: string }>({
+  chosen,
+  current,
+  hrefOf,
+  name,
+  onRestore,
+}: VersionsProps<Current>) {
+  const loaded = useCall("get", { key: name, revision: chosen, known: 0 });
+  // The question keeps the version that it was asked about, so that a later change is not overwritten unseen.
+  const [question, ask] = useState<{ readonly over: Current | null } | null>(null);
+  const value = loaded.data?.entry?.value ?? null;
+  const actions = (
+    <>
+      {onRestore !== null && value !== null && value !== current?.value && (
+        <button onClick={() => ask({ over: current })}>Restore…</button>
+      )}
+      <a class="button" href={hrefOf(0)}>
+        Close
+      </a>
+    </>
+  );
+  return (
+    <Panel title={`At revision ${chosen}`} actions={actions}>
+      <Await of={loaded}>
+        {() =>
+          value === null ? (
+            <Empty>The key did not exist at this revision.</Empty>
+          ) : (
+            <>
+              <Value bytes={value} />
+              {current !== null && (
+                <>
+                  <h3 class="padded">Changes since then</h3>
+                  <Difference from={value} to={current.value} />
+                </>
+              )}
+            </>
+          )
+        }
+      </Await>
+      {question !== null && onRestore !== null && value !== null && (
+        <Confirm
+          title={`Restore the value of revision ${chosen}?`}
+          verb="Restore"
+          act={() => onRestore(value, question.over)}
+          onClose={() => ask(null)}
+        >
+          <p>The value is written as a new version.</p>
+          <Difference from={question.over?.value ?? ""} to={value} />
+        </Confirm>
+      )}
+    </Panel>
+  );
+}

@@ -1,0 +1,137 @@
+import { useCall } from "./parts/calls.js";
+import type { Result } from "./parts/calls.js";
+import { duration, number } from "./parts/format.js";
+import { Await, Command, Empty, Pager, Panel, Table } from "./parts/notices.js";
+import { countIn, hrefOf } from "./parts/route.js";
+import type { Params } from "./parts/route.js";
+import { Text } from "./parts/text.js";
+
+const POLLING = { everyMs: 1_000 };
+
+export function Leases({ params }: { params: Params }) {
+  const locks = useCall("locks", { from: countIn(params["locks"]) }, POLLING);
+  const leases = useCall("leases", { from: countIn(params["from"]) }, POLLING);
+  const pager = (name: string, next: number | null) => (
+    <Pager
+      first={params[name] === undefined ? null : hrefOf("leases", { ...params, [name]: "" })}
+      next={next === null ? null : hrefOf("leases", { ...params, [name]: String(next) })}
+    />
+  );
+  return (
+    <div class="split">
+      <Panel title="Locks and elections">
+        <Await of={locks}>
+          {(page) => (
+            <>
+              {page.locks.length === 0 ? (
+                <Empty>
+                  No lock is held, and no election has a candidate. To hold a lock:{" "}
+                  <Command>raftkv lock backup -- sleep 60</Command>
+                </Empty>
+              ) : (
+                <Table
+                  headings={[
+                    "Name",
+                    "Place|narrow",
+                    "Candidate's value|wide-only",
+                    "Token|number narrow wide-only",
+                    "Lease|number fixed",
+                  ]}
+                >
+                  {page.locks.map((lock) => (
+                    <Line key={lock.name} {...lock} />
+                  ))}
+                </Table>
+              )}
+              {pager("locks", page.next)}
+            </>
+          )}
+        </Await>
+      </Panel>
+      <Panel
+        title="Leases"
+        actions={leases.data && <span class="muted">{number(leases.data.count)} in all</span>}
+      >
+        <Await of={leases}>
+          {({ next, rows }) => (
+            <>
+              {rows.length === 0 ? (
+                <Empty>There are no leases.</Empty>
+              ) : (
+                <Table
+                  headings={[
+                    "Lease|fixed",
+                    "Keys",
+                    "Time to live|number fixed wide-only",
+                    "Left|number narrow",
+                  ]}
+                >
+                  {rows.map(({ hasMore, id, keys, lease, remainingMs, ttlMs }) => (
+                    <tr key={lease} class={String(lease) === params["from"] ? "chosen" : undefined}>
+                      <td>{id}</td>
+                      <td>
+                        {keys.map((key) => (
+                          <a key={key} class="mono cut line" href={hrefOf("keys", { key })}>
+                            <Text bytes={key} />
+                          </a>
+                        ))}
+                        {hasMore && <span class="muted">and more</span>}
+                      </td>
+                      <td class="number muted wide-only">{duration(ttlMs)}</td>
+                      <td class="number">{remainingMs === null ? "" : duration(remainingMs)}</td>
+                    </tr>
+                  ))}
+                </Table>
+              )}
+              {pager("from", next)}
+            </>
+          )}
+        </Await>
+      </Panel>
+    </div>
+  );
+}
+
+/** A lock's entries have empty values, whereas a candidate's entry holds the value that it campaigns with. */
+function Line({ isComplete, length, line, name }: Result<"locks">["locks"][number]) {
+  return (
+    <>
+      {line.map(({ id, key, lease, token, value }, at) => (
+        <tr key={key} class={at === 0 ? undefined : "continued"}>
+          <td class="mono cut">
+            {at === 0 && (
+              <a href={hrefOf("keys", { prefix: `${name}/` })}>
+                <Text bytes={name} />
+              </a>
+            )}
+          </td>
+          <td>
+            {!isComplete ? (
+              "unknown"
+            ) : at === 0 ? (
+              <span class="badge good">{value === "" ? "holds" : "leads"}</span>
+            ) : (
+              <span class="badge">waits</span>
+            )}
+          </td>
+          <td class="mono cut wide-only">
+            <Text bytes={value} />
+          </td>
+          <td class="number muted wide-only">{token}</td>
+          <td class="number">
+            <a href={hrefOf("leases", { from: String(lease) })}>{id}</a>
+          </td>
+        </tr>
+      ))}
+      {length > line.length && (
+        <tr class="continued">
+          <td />
+          <td class="muted" colSpan={2}>
+            and {isComplete ? "" : "at least "}
+            {number(length - line.length)} more
+          </td>
+        </tr>
+      )}
+    </>
+  );
+}

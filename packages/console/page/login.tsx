@@ -1,0 +1,29 @@
+import { call, setTicket, useAction } from "./parts/calls.js";
+import { Problem, onSubmit } from "./parts/notices.js";
+
+export function Login({ onDone }: { onDone: () => void }) {
+  const { error, isBusy, run } = useAction();
+  const logIn = onSubmit(({ password = "", user = "" }) =>
+    run(async () => {
+      setTicket((await call("login", { user, password })).ticket);
+      onDone();
+    }),
+  );
+  return (
+    <form class="panel login" onSubmit={logIn}>
+      <h1>Log in</h1>
+      <label>
+        User
+        <input name="user" autocomplete="username" autocapitalize="off" required autofocus />
+      </label>
+      <label>
+        Password
+        <input name="password" type="password" autocomplete="current-password" required />
+      </label>
+      <button class="primary" disabled={isBusy}>
+        Log in
+      </button>
+      <Problem error={error} />
+    </form>
+  );
+}

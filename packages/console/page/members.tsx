@@ -1,0 +1,201 @@
+import { useState } from "preact/hooks";
+import { call, useCall } from "./parts/calls.js";
+import type { Result } from "./parts/calls.js";
+import { number } from "./parts/format.js";
+import { Await, Command, Confirm, Empty, Panel, Table } from "./parts/notices.js";
+import { useSession } from "./parts/session.js";
+import { Escaped, Text } from "./parts/text.js";
+
+type Member = Result<"members">[number];
+type Permission = Result<"users">["roles"][number]["permissions"][number];
+
+const ACCESS = { read: "read", write: "write", readwrite: "read and write", append: "append to" };
+const CHANGES = {
+  transferLeadership: {
+    verb: "Make leader",
+    effect: "Writes wait for a moment while the leader hands over.",
+  },
+  promote: { verb: "Promote", effect: "The member then votes, and counts toward the majority." },
+};
+/** These changes need a machine, a data directory or a password, so the page only shows how they begin. */
+const COMMANDS = [
+  ["Add a member", "raftkv member add NAME --peer HOST:PORT"],
+  ["Replace one that has lost its data", "raftkv member replace NAME"],
+  ["Remove a member", "raftkv member remove NAME"],
+  ["Add a user", "raftkv user add NAME"],
+  ["Let a role use a prefix", "raftkv role allow ROLE readwrite PREFIX --prefix"],
+  ["Give a user a role", "raftkv user grant NAME ROLE"],
+] as const;
+
+export function Members() {
+  return (
+    <div class="stack">
+      <MemberList />
+      <div class="split">
+        <Users />
+        <Panel title="Commands">
+          <Table headings={["To do this|third", "Type"]}>
+            {COMMANDS.map(([purpose, command]) => (
+              <tr key={command}>
+                <td>{purpose}</td>
+                <td>
+                  <Command>{command}</Command>
+                </td>
+              </tr>
+            ))}
+          </Table>
+        </Panel>
+      </div>
+    </div>
+  );
+}
+
+function MemberList() {
+  const { isReadOnly, isRoot } = useSession();
+  const loaded = useCall("members", {}, { everyMs: 1_000 });
+  const [question, ask] = useState<{ change: keyof typeof CHANGES; name: string } | null>(null);
+  const action = (member: Member) => {
+    const change = isRoot && !isReadOnly ? changeFor(member) : null;
+    return (
+      change !== null && (
+        <button onClick={() => ask({ change, name: member.name })}>{CHANGES[change].verb}…</button>
+      )
+    );
+  };
+  return (
+    <Panel title="Members">
+      <Await of={loaded}>
+        {(members) => (
+          <Table
+            headings={[
+              "Name",
+              "Role",
+              "Clients|wide-only",
+              "Peers|wide-only",
+              "Entries behind|number wide-only",
+              "|number action",
+            ]}
+          >
+            {members.map((member) => (
+              <tr key={member.name} class="tall">
+                <td class="cut">{member.name}</td>
+                <td>
+                  <span class={member.leader ? "badge good" : "badge"}>{roleOf(member)}</span>{" "}
+                  {member.alive === false && member.role !== "unstarted" && (
+                    <span class="badge bad">down</span>
+                  )}
+                </td>
+                <td class="mono cut wide-only">{member.client}</td>
+                <td class="mono cut wide-only">{member.peer}</td>
+                <td class="number wide-only">{member.lag === null ? "" : number(member.lag)}</td>
+                <td class="number">{action(member)}</td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </Await>
+      {question !== null && (
+        <Confirm
+          title={
+            question.change === "promote"
+              ? `Promote ${question.name} to a voter?`
+              : `Make ${question.name} the leader?`
+          }
+          verb={CHANGES[question.change].verb}
+          act={() => call(question.change, { name: question.name }).then(loaded.reload)}
+          onClose={() => ask(null)}
+        >
+          <p>{CHANGES[question.change].effect}</p>
+        </Confirm>
+      )}
+    </Panel>
+  );
+}
+
+function roleOf({ leader, role, witness }: Member): string {
+  if (role !== "voter") return role === "learner" ? "learner" : "not started";
+  return leader ? "leader" : witness ? "witness" : "voter";
+}
+
+function changeFor({ alive, leader, role, witness }: Member): keyof typeof CHANGES | null {
+  if (alive !== true) return null;
+  return role === "learner" ? "promote" : leader || witness ? null : "transferLeadership";
+}
+
+function Users() {
+  const loaded = useCall("users", {}, { everyMs: 5_000 });
+  const state = loaded.data && (
+    <span class="muted">
+      {loaded.data.enabled ? "Logins are required" : "Users are off: anybody may do everything"}
+    </span>
+  );
+  return (
+    <Panel title="Users and roles" actions={state}>
+      <Await of={loaded}>
+        {({ roles, users }) => (
+          <>
+            {users.length === 0 ? (
+              <Empty>
+                There are no users. To begin: <Command>raftkv user add root</Command>
+              </Empty>
+            ) : (
+              <Table headings={["User|third", "Roles"]}>
+                {users.map(({ name, roles: granted }) => (
+                  <tr key={name}>
+                    <td>
+                      <Escaped text={name} />
+                    </td>
+                    <td>
+                      {granted.length === 0 ? (
+                        <span class="muted">none</span>
+                      ) : (
+                        granted.map((role, at) => [at > 0 && ", ", <Escaped text={role} />])
+                      )}
+                    </td>
+                  </tr>
+                ))}
+              </Table>
+            )}
+            {roles.length > 0 && (
+              <Table headings={["Role|third", "May"]}>
+                {roles.map(({ name, permissions }) => (
+                  <tr key={name}>
+                    <td>
+                      <Escaped text={name} />
+                    </td>
+                    <td>
+                      {name === "root"
+                        ? "do everything"
+                        : permissions.length === 0
+                          ? "do nothing"
+                          : permissions.map((each) => <Allowed {...each} />)}
+                    </td>
+                  </tr>
+                ))}
+              </Table>
+            )}
+          </>
+        )}
+      </Await>
+    </Panel>
+  );
+}
+
+function Allowed({ access, end, start }: Permission) {
+  const key = (bytes: string) => (
+    <span class="mono">
+      <Text bytes={bytes} />
+    </span>
+  );
+  const isPrefix = end === start.slice(0, -1) + String.fromCharCode(start.charCodeAt(start.length - 1) + 1);
+  const keys = (() => {
+    if (end === null) return start <= "\0" ? "all keys" : ["the keys from ", key(start), " on"];
+    if (end === `${start}\0`) return ["the key ", key(start)];
+    return isPrefix ? ["the prefix ", key(start)] : ["the keys from ", key(start), " to before ", key(end)];
+  })();
+  return (
+    <div>
+      {ACCESS[access]} {keys}
+    </div>
+  );
+}

@@ -1,0 +1,142 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { ArgumentsOf, ResultOf } from "../../src/call.js";
+import type { CALLS } from "../../src/calls/calls.js";
+
+type Name = keyof typeof CALLS;
+export type Arguments<Of extends Name> = ArgumentsOf<(typeof CALLS)[Of]>;
+export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
+
+const TICKET = "raftkv-ticket";
+const TIMEOUT_MS = 30_000;
+/** A call that was slow is repeated less often, so that a page does not add to the load of a struggling node. */
+const SLOW = { factor: 4, pauseMsMax: 3_000 };
+
+export class CallError extends Error {
+  readonly code: string;
+
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** The login lasts as long as the browser's tab. */
+export function setTicket(ticket: string | null): void {
+  if (ticket === null) sessionStorage.removeItem(TICKET);
+  else sessionStorage.setItem(TICKET, ticket);
+}
+
+/** Calls the page's own node. The path is relative, so that it also works behind a proxy. @throws {CallError} */
+export async function call<Of extends Name>(
+  name: Of,
+  given: Arguments<Of>,
+  signal: AbortSignal | null = null,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Result<Of>> {
+  const ticket = sessionStorage.getItem(TICKET);
+  let response: Response;
+  let body: unknown;
+  try {
+    response = await fetch(`console/api/${name}`, {
+      method: "POST",
+      headers: { "content-type": "application/json", ...(ticket === null ? {} : { [TICKET]: ticket }) },
+      body: JSON.stringify(given),
+      signal: AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal === null ? [] : [signal])]),
+    });
+    body = await response.json();
+  } catch {
+    throw new CallError("NO_ANSWER", "The node that serves this page does not answer.");
+  }
+  if (response.ok) return body as Result<Of>;
+  const { code = "INTERNAL", error = `the node answered with status ${response.status}` } = body as Record<
+    string,
+    string
+  >;
+  throw new CallError(code, `${error.charAt(0).toUpperCase()}${error.slice(1)}.`);
+}
+
+export interface Loaded<Data> {
+  /** The last result for the current arguments. It outlasts an error, unless the error is a denial. */
+  readonly data: Data | undefined;
+  readonly error: CallError | null;
+  readonly reload: () => void;
+}
+
+/**
+ * Runs `load` whenever `identity` changes, and again every `everyMs` while the page is visible. `load` gets its own
+ * previous result. An `everyMs` of 0 loads only once.
+ */
+export function useLoad<Data>(
+  identity: unknown,
+  load: (signal: AbortSignal, previous: Data | undefined) => Promise<Data>,
+  everyMs = 0,
+): Loaded<Data> {
+  const id = JSON.stringify(identity);
+  const [round, setRound] = useState(0);
+  const [state, setState] = useState({
+    id,
+    data: undefined as Data | undefined,
+    error: null as CallError | null,
+  });
+  const current = state.id === id ? state : { data: undefined, error: null };
+  const latest = useRef({ load, data: current.data });
+  latest.current = { load, data: current.data };
+  useEffect(
+    () =>
+      whileMounted(async (signal) => {
+        do {
+          const beganMs = performance.now();
+          let { data } = latest.current;
+          let error: CallError | null = null;
+          try {
+            data = await latest.current.load(signal, data);
+          } catch (thrown) {
+            error = thrown as CallError;
+            if (error.code === "PERMISSION_DENIED") data = undefined;
+          }
+          if (signal.aborted) return;
+          setState({ id, data, error });
+          if (everyMs === 0) return;
+          await pause(everyMs + Math.min(SLOW.factor * (performance.now() - beganMs), SLOW.pauseMsMax));
+        } while (!signal.aborted);
+      }),
+    [id, round, everyMs],
+  );
+  return { data: current.data, error: current.error, reload: () => setRound((count) => count + 1) };
+}
+
+export function useCall<Of extends Name>(
+  name: Of,
+  given: Arguments<Of>,
+  { everyMs = 0, timeoutMs = TIMEOUT_MS } = {},
+): Loaded<Result<Of>> {
+  return useLoad([name, given], (signal) => call(name, given, signal, timeoutMs), everyMs);
+}
+
+/** Starts the work of an effect, and returns the function that aborts it. */
+export function whileMounted(work: (signal: AbortSignal) => Promise<void>): () => void {
+  const stop = new AbortController();
+  void work(stop.signal);
+  return () => stop.abort();
+}
+
+/** Runs a change that the user has asked for, one at a time, and keeps its error. */
+export function useAction() {
+  const [state, setState] = useState({ isBusy: false, error: null as CallError | null });
+  const run = (work: () => Promise<unknown>): void => {
+    if (state.isBusy) return;
+    setState({ isBusy: true, error: null });
+    work().then(
+      () => setState({ isBusy: false, error: null }),
+      (error: CallError) => setState({ isBusy: false, error }),
+    );
+  };
+  return { ...state, run };
+}
+
+/** A hidden page makes no calls. */
+async function pause(ms: number): Promise<void> {
+  await new Promise((resolve) => setTimeout(resolve, ms));
+  if (document.hidden)
+    await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
+}

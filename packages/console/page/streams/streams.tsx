@@ -1,0 +1,80 @@
+import { fromText, toLossyText } from "../parts/bytes.js";
+import { useCall } from "../parts/calls.js";
+import { number, size, time } from "../parts/format.js";
+import { Await, Command, Empty, Pager, Panel, Table, onSubmit } from "../parts/notices.js";
+import { go, hrefOf } from "../parts/route.js";
+import type { Params } from "../parts/route.js";
+import { Text } from "../parts/text.js";
+import { Stream } from "./stream.js";
+
+export function Streams({ params }: { params: Params }) {
+  const { name } = params;
+  return name === undefined ? (
+    <StreamList params={params} />
+  ) : (
+    <Stream key={name} name={name} params={params} />
+  );
+}
+
+function StreamList({ params: { after = "", prefix = "" } }: { params: Params }) {
+  const loaded = useCall("streams", { prefix, after }, { everyMs: 2_000 });
+  const filter = (
+    <form
+      role="search"
+      onSubmit={onSubmit((fields) => go("streams", { prefix: fromText(fields["prefix"] ?? "") }))}
+    >
+      <input
+        key={prefix}
+        name="prefix"
+        type="search"
+        defaultValue={toLossyText(prefix)}
+        aria-label="Beginning of a name"
+        placeholder="Beginning of a name ( / )"
+        spellcheck={false}
+      />
+    </form>
+  );
+  return (
+    <Panel title="Streams" actions={filter}>
+      <Await of={loaded}>
+        {({ more, streams }) =>
+          streams.length === 0 ? (
+            <Empty>
+              No stream was found. To create one: <Command>echo hello | raftkv stream append events</Command>
+            </Empty>
+          ) : (
+            <>
+              <Table
+                headings={[
+                  "Name",
+                  "Records|number fixed",
+                  "Size|number narrow",
+                  "Last append|number time wide-only",
+                ]}
+              >
+                {streams.map(({ bytes, first, lastTimestampMs, name, next }) => (
+                  <tr key={name}>
+                    <td class="mono cut">
+                      <a href={hrefOf("streams", { name })}>
+                        <Text bytes={name} />
+                      </a>
+                    </td>
+                    <td class="number">{number(next - first)}</td>
+                    <td class="number">{size(bytes)}</td>
+                    <td class="number muted wide-only">
+                      {lastTimestampMs === 0 ? "never" : time(lastTimestampMs)}
+                    </td>
+                  </tr>
+                ))}
+              </Table>
+              <Pager
+                first={after === "" ? null : hrefOf("streams", { prefix })}
+                next={more ? hrefOf("streams", { prefix, after: streams.at(-1)?.name }) : null}
+              />
+            </>
+          )
+        }
+      </Await>
+    </Panel>
+  );
+}

@@ -1,0 +1,85 @@
+// A call takes and returns a JSON object. Keys and values are "byte strings", which have one character for each byte.
+import type { IncomingMessage } from "node:http";
+import type { Limits } from "@raftkv/protocol";
+import { Refusal } from "./replies.js";
+import type { Visitor } from "./visitor.js";
+
+/** JSON spells a control character with six bytes. */
+const BYTES_PER_BYTE = 6;
+const SMALL_BODY_BYTES = 16 * 1024;
+
+/** The kinds of arguments, as the page sends them. A `place` is a prefix or a cursor, and may be empty. */
+interface Sent {
+  readonly key: string;
+  readonly place: string;
+  readonly value: string;
+  readonly text: string;
+  readonly count: number;
+}
+type Received = Omit<Sent, "key" | "place" | "value"> & Record<"key" | "place" | "value", Buffer>;
+type Fields = Readonly<Record<string, keyof Sent>>;
+
+export interface Call<Takes extends Fields = Fields, Result = unknown> {
+  /** An `open` call needs no login, and a `write` is refused while the console is read-only. */
+  readonly kind: "open" | "read" | "write";
+  readonly takes: Takes;
+  run(visitor: Visitor, given: { readonly [Name in keyof Takes]: Received[Takes[Name]] }): Promise<Result>;
+}
+
+export type ArgumentsOf<Of extends Call> = { readonly [Name in keyof Of["takes"]]: Sent[Of["takes"][Name]] };
+export type ResultOf<Of extends Call> = Awaited<ReturnType<Of["run"]>>;
+
+/** This function only lets the compiler infer the call's types. */
+export function defineCall<const Takes extends Fields, Result>(
+  call: Call<Takes, Result>,
+): Call<Takes, Result> {
+  return call;
+}
+
+export function byteString(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+}
+
+/** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT or TOO_LARGE. */
+export async function argumentsOf(
+  { kind, takes }: Call,
+  request: IncomingMessage,
+  limits: Limits,
+): Promise<Parameters<Call["run"]>[1]> {
+  const bytes = kind === "open" ? 0 : 2 * limits.keyBytes + (kind === "write" ? limits.valueBytes : 0);
+  const body = await readJson(request, SMALL_BODY_BYTES + BYTES_PER_BYTE * bytes);
+  return Object.fromEntries(
+    Object.entries(takes).map(([name, type]) => [name, parse(name, type, body[name], limits)]),
+  );
+}
+
+async function readJson(request: IncomingMessage, bytesMax: number): Promise<Record<string, unknown>> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  // The rest of an oversized body is read and dropped, because a browser shows no reply while it is still sending.
+  for await (const chunk of request as AsyncIterable<Buffer>)
+    if ((bytes += chunk.length) <= bytesMax) chunks.push(chunk);
+  if (bytes > bytesMax)
+    throw new Refusal("TOO_LARGE", `the call has ${bytes} bytes: allowed are ${bytesMax}`);
+  try {
+    return Object(JSON.parse(Buffer.concat(chunks).toString())) as Record<string, unknown>;
+  } catch {
+    throw new Refusal("INVALID_ARGUMENT", "the body of the call is not JSON");
+  }
+}
+
+function parse(name: string, type: keyof Sent, given: unknown, limits: Limits): Received[keyof Sent] {
+  const invalid = (why: string): Refusal => new Refusal("INVALID_ARGUMENT", `the ${name} ${why}`);
+  if (type === "count") {
+    if (Number.isSafeInteger(given) && (given as number) >= 0) return given as number;
+    throw invalid("must be a whole number");
+  }
+  if (typeof given !== "string") throw invalid("must be a string");
+  if (type === "text") return given;
+  if (/[\u0100-\uffff]/.test(given)) throw invalid("must have one character for each byte");
+  if (type === "key" && given === "") throw invalid("must not be empty");
+  // The cursor after a key is that key with a zero byte.
+  const bytesMax = type === "value" ? limits.valueBytes : limits.keyBytes + (type === "place" ? 1 : 0);
+  if (given.length <= bytesMax) return Buffer.from(given, "latin1");
+  throw new Refusal("TOO_LARGE", `the ${name} has ${given.length} bytes: the cluster allows ${bytesMax}`);
+}

@@ -1,0 +1,16 @@
+import { KEY_CALLS } from "./key.js";
+import { KEY_LIST_CALLS } from "./key-lists.js";
+import { LEASE_CALLS } from "./leases.js";
+import { MEMBER_CALLS } from "./members.js";
+import { SESSION_CALLS } from "./session.js";
+import { STREAM_CALLS } from "./streams.js";
+
+/** Every call of the page, by the name in its path. The calls are private to the page, and may change with it. */
+export const CALLS = {
+  ...SESSION_CALLS,
+  ...KEY_LIST_CALLS,
+  ...KEY_CALLS,
+  ...STREAM_CALLS,
+  ...LEASE_CALLS,
+  ...MEMBER_CALLS,
+};

@@ -1,0 +1,140 @@
+// Each of these calls takes one bounded step through the keys under a prefix, and returns where to continue.
+import { dueTimeOf } from "@raftkv/fsm";
+import { keyTimeToLiveRequest, prefixRange, shownLease } from "@raftkv/protocol";
+import type { KeyTimeToLiveReply } from "@raftkv/protocol";
+import type { KeyValue } from "@raftkv/store";
+import { byteString, defineCall } from "../call.js";
+import { Scan } from "../scan.js";
+import type { View, Visitor } from "../visitor.js";
+
+const SLASH = 0x2f;
+const ROWS_MAX = 200;
+const PREVIEW_BYTES = 120;
+/** Browsing skips the rest of a folder after one batch, so the batch is small. */
+const BATCH = { browsing: 128, scanning: 2_048 };
+const EXPORT_PAGE_BYTES = 2 * 1024 * 1024;
+
+export type Row =
+  | { readonly kind: "key"; readonly key: string; readonly preview: string; readonly bytes: number }
+  /** `count` covers the keys before `next`. If `next` is null, it covers the whole folder. */
+  | { readonly kind: "folder"; readonly key: string; count: number; next: string | null };
+
+/** Lists the keys and folders directly under a prefix. A folder is a longer prefix that ends at the next slash. */
+const browse = defineCall({
+  kind: "read",
+  takes: { prefix: "place", from: "place", limit: "count" },
+  run: (visitor, { from, limit, prefix }) =>
+    visitor.read("login", async (view) => {
+      const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
+      const rows: Row[] = [];
+      for await (const entries of scan.batches()) {
+        for (const { key } of entries) {
+          const slash = key.indexOf(SLASH, prefix.length);
+          const name = byteString(slash === -1 ? key : key.subarray(0, slash + 1));
+          const last = rows.at(-1);
+          if (last?.kind === "folder" && last.key === name) last.count += 1;
+          else if (isFull(rows, limit, scan)) return { rows, next: name };
+          else
+            rows.push(slash === -1 ? keyRow(view, key) : { kind: "folder", key: name, count: 1, next: null });
+        }
+        const [last, { cursor }] = [rows.at(-1), scan];
+        if (last?.kind !== "folder" || cursor?.startsWith(last.key) !== true) continue;
+        last.next = cursor;
+        scan.moveTo(prefixRange(Buffer.from(last.key, "latin1")).end);
+      }
+      return { rows, next: scan.cursor };
+    }),
+});
+
+/** Lists the keys under a prefix that contain a text, in upper or lower case. */
+const search = defineCall({
+  kind: "read",
+  takes: { prefix: "place", from: "place", limit: "count", text: "text" },
+  run: (visitor, { from, limit, prefix, text }) =>
+    visitor.read("login", async (view) => {
+      const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
+      const wanted = text.normalize().toLowerCase();
+      const decoder = new TextDecoder();
+      const rows: Row[] = [];
+      let searched = 0;
+      for await (const entries of scan.batches()) {
+        for (const { key } of entries) {
+          if (decoder.decode(key).normalize().toLowerCase().includes(wanted)) {
+            if (isFull(rows, limit, scan)) return { rows, searched, next: byteString(key) };
+            rows.push(keyRow(view, key));
+          }
+          searched += 1;
+        }
+      }
+      return { rows, searched, next: scan.cursor };
+    }),
+});
+
+const count = defineCall({
+  kind: "read",
+  takes: { prefix: "place", from: "place", revision: "count" },
+  run: (visitor, given) =>
+    visitor.read("login", async (view) => {
+      const scan = new Scan(view, { ...given, batch: BATCH.scanning });
+      let keys = 0;
+      for await (const entries of scan.batches()) keys += entries.length;
+      return { count: keys, revision: scan.revision, next: scan.cursor };
+    }),
+});
+
+const exportPage = defineCall({
+  kind: "read",
+  takes: { prefix: "place", from: "place", revision: "count" },
+  async run(visitor, given) {
+    const { found, ...page } = await visitor.read("login", async (view) => {
+      const scan = new Scan(view, { ...given, batch: BATCH.scanning, withValues: true });
+      const entries: KeyValue[] = [];
+      let bytes = 0;
+      for await (const batch of scan.batches()) {
+        entries.push(...batch);
+        for (const { key, value } of batch) bytes += key.length + value.length;
+        if (bytes >= EXPORT_PAGE_BYTES) break;
+      }
+      return { found: entries, revision: scan.revision, next: scan.cursor };
+    });
+    const elapsedMs = await elapsedTime(visitor, found);
+    const entries = found.map(({ key, lease, value }) => {
+      const dueMs = dueTimeOf(lease);
+      const ttlMs = dueMs === null ? 0 : Math.max(1, dueMs - elapsedMs);
+      return { key: byteString(key), value: byteString(value), lease: shownLease(lease), ttlMs };
+    });
+    return { ...page, entries };
+  },
+});
+
+/**
+ * Returns the time by which keys expire. Only the leader runs that clock (F5), and it reveals the time in what is left
+ * of any expiring key. If all of the keys have expired meanwhile, the result is infinite.
+ */
+async function elapsedTime(visitor: Visitor, entries: readonly KeyValue[]): Promise<number> {
+  const expiring = entries.filter(({ lease }) => dueTimeOf(lease) !== null);
+  for (const { key, lease } of expiring.sort((one, other) => other.lease - one.lease)) {
+    const { remainingMs } = await visitor.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, 0, key));
+    // A key that has been written since may have another expiry time.
+    const isSame = await visitor.read("login", ({ store }) => store.get(key)?.lease === lease);
+    if (remainingMs !== null && isSame) return (dueTimeOf(lease) ?? 0) - remainingMs;
+  }
+  return Infinity;
+}
+
+/** Every step returns at least one row, so that the page always gets further. */
+function isFull(rows: readonly Row[], limit: number, scan: Scan): boolean {
+  return rows.length > 0 && (rows.length >= Math.min(limit, ROWS_MAX) || scan.isOverdue);
+}
+
+function keyRow({ store }: View, key: Uint8Array): Row {
+  const value = store.get(key)?.value ?? Buffer.alloc(0);
+  return {
+    kind: "key",
+    key: byteString(key),
+    preview: byteString(value.subarray(0, PREVIEW_BYTES)),
+    bytes: value.length,
+  };
+}
+
+export const KEY_LIST_CALLS = { browse, search, count, exportPage };

@@ -1,0 +1,118 @@
+import { CompactedError } from "@raftkv/store";
+import type { KeyValue } from "@raftkv/store";
+import { TTL_MS_MAX, keyTimeToLiveRequest, prefixRange, shownLease, singleKey } from "@raftkv/protocol";
+import type { Compare, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
+import { byteString, defineCall } from "../call.js";
+import { Refusal } from "../replies.js";
+import type { View, Visitor } from "../visitor.js";
+
+const VERSIONS_PAGE = 20;
+const PREVIEW_BYTES = 120;
+const ASK_MS = 1_000;
+
+/** Reads a key at a revision, or now if that is 0. The value is null if the page has it already (`known`). */
+const get = defineCall({
+  kind: "read",
+  takes: { key: "key", revision: "count", known: "count" },
+  async run(visitor, { key, known, revision }) {
+    const { found, mayWrite } = await visitor.read(singleKey(key), (view) => ({
+      found: view.store.get(key, revision === 0 ? {} : { revision }),
+      mayWrite: view.rights.writable.has(key),
+    }));
+    if (found === null) return { mayWrite, entry: null };
+    const { createRevision, lease, modRevision, value, version } = found;
+    const expires = lease !== 0;
+    const entry = {
+      value: modRevision === known ? null : byteString(value),
+      createRevision,
+      modRevision,
+      version,
+      lease: shownLease(lease),
+      expires,
+      remainingMs: expires && revision === 0 ? await remainingOf(visitor, key) : null,
+    };
+    return { mayWrite, entry };
+  },
+});
+
+/** Lists a key's versions, newest first, from the one that was current at `revision`. */
+const versions = defineCall({
+  kind: "read",
+  takes: { key: "key", revision: "count" },
+  run: (visitor, { key, revision }) =>
+    visitor.read(singleKey(key), (view) => {
+      const rows = [];
+      let at = revision;
+      for (let found = versionAt(view, key, at); found !== null; found = versionAt(view, key, at)) {
+        if (rows.length === VERSIONS_PAGE) return { rows, next: at };
+        const { modRevision, value, version } = found;
+        rows.push({
+          modRevision,
+          version,
+          bytes: value.length,
+          preview: byteString(value.subarray(0, PREVIEW_BYTES)),
+        });
+        at = modRevision - 1;
+      }
+      return { rows, next: null };
+    }),
+});
+
+/** Sets a key if its last change is still `modRevision`, which is 0 for a new key. An existing key keeps its expiry. */
+const put = defineCall({
+  kind: "write",
+  takes: { key: "key", value: "value", modRevision: "count", ttlMs: "count" },
+  async run(visitor, { key, modRevision, ttlMs, value }) {
+    if (ttlMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "a time to live is at most ten years");
+    const current = await visitor.read(singleKey(key), ({ store }) => store.get(key));
+    if ((current?.modRevision ?? 0) !== modRevision) return { isDone: false };
+    const keepLease = current !== null && current.lease !== 0;
+    const extra = { ttlMs: keepLease ? 0 : ttlMs, keepValue: false, keepLease, anyKey: false };
+    const plain = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
+    return commit(visitor, isAt(key, modRevision), keepLease || ttlMs > 0 ? { ...plain, extra } : plain);
+  },
+});
+
+const remove = defineCall({
+  kind: "write",
+  takes: { key: "key", modRevision: "count" },
+  run: (visitor, { key, modRevision }) =>
+    commit(visitor, isAt(key, modRevision), { kind: "delete", range: singleKey(key), wantPrevious: false }),
+});
+
+/** Deletes the keys under a prefix, unless one has been written after `revision`, at which the page counted them. */
+const removePrefix = defineCall({
+  kind: "write",
+  takes: { prefix: "key", revision: "count" },
+  run(visitor, { prefix, revision }) {
+    const range = prefixRange(prefix);
+    const isUnchanged: Compare = { range, target: "mod", relation: "<", operand: revision + 1 };
+    return commit(visitor, isUnchanged, { kind: "delete", range, wantPrevious: false });
+  },
+});
+
+function isAt(key: Uint8Array, modRevision: number): Compare {
+  return { range: singleKey(key), target: "mod", relation: "=", operand: modRevision };
+}
+
+async function commit(visitor: Visitor, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
+  const result = await visitor.write({ kind: "txn", compares: [compare], then: [op], else: [] });
+  return { isDone: result.kind === "txn" && result.succeeded };
+}
+
+function versionAt({ store }: View, key: Uint8Array, revision: number): KeyValue | null {
+  try {
+    return store.get(key, { revision });
+  } catch (error) {
+    if (error instanceof CompactedError) return null;
+    throw error;
+  }
+}
+
+/** Only the leader knows the time that is left (F5). A leader of an earlier version does not tell it. */
+async function remainingOf(visitor: Visitor, key: Uint8Array): Promise<number | null> {
+  const asked = visitor.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, ASK_MS, key));
+  return asked.then(({ remainingMs }) => remainingMs).catch(() => null);
+}
+
+export const KEY_CALLS = { get, versions, put, remove, removePrefix };

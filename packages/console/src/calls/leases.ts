@@ -1,0 +1,116 @@
+import { DUE_MARKS_FROM, HANDLES_FROM } from "@raftkv/fsm";
+import { leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
+import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
+import type { KeyValue } from "@raftkv/store";
+import { byteString, defineCall } from "../call.js";
+import type { View } from "../visitor.js";
+
+const PAGE = 25;
+const KEYS_SHOWN = 4;
+const MARKS_PER_CALL = 2_000;
+const LINE = { shown: 20, max: 1_000 };
+const VALUE_BYTES = 120;
+const ASK_MS = 1_000;
+/** The key of a holder or a waiter is the lock's name, a slash and the lease's id in hex. etcd's locks look the same. */
+const ENTRY = /^([^]+)\/0*([1-9a-f][0-9a-f]*)$/;
+
+/** Lists the leases from the number `from` on, each with the first of its keys that the user may read. */
+const leases = defineCall({
+  kind: "read",
+  takes: { from: "count" },
+  async run(visitor, { from }) {
+    const page = await visitor.read("login", async ({ machine, rights, store }) => {
+      const all = machine.leases();
+      const rest = all.filter(({ lease }) => lease >= from);
+      const rows = [];
+      for (const { lease, ttlMs } of rest.slice(0, PAGE)) {
+        const { keys, more } = await store.keysOfLease(lease, { maxKeys: KEYS_SHOWN, maxBytes: Infinity });
+        const readable = keys.filter((key) => rights.readable.has(key)).map(byteString);
+        rows.push({
+          lease,
+          id: String(machine.leaseIdOf(lease)),
+          ttlMs,
+          keys: readable,
+          hasMore: more && rights.isRoot,
+        });
+      }
+      return { rows, count: all.length, next: rest[PAGE]?.lease ?? null };
+    });
+    // Only the leader knows the time that is left (F5), and a lease may have expired before it answers.
+    const remaining = await Promise.all(
+      page.rows.map(({ lease }) =>
+        visitor
+          .askLeader<LeaseTimeToLiveReply>(leaseTimeToLiveRequest(0, ASK_MS, lease, false))
+          .catch(() => null),
+      ),
+    );
+    return {
+      ...page,
+      rows: page.rows.map((row, at) => ({ ...row, remainingMs: remaining[at]?.remainingMs ?? null })),
+    };
+  },
+});
+
+/** Lists the locks and elections in which the leases from the number `from` on take part. */
+const locks = defineCall({
+  kind: "read",
+  takes: { from: "count" },
+  run: (visitor, { from }) =>
+    visitor.read("login", async (view) => {
+      const { names, next } = await lockNames(view, from);
+      const lines = [];
+      for (const name of [...names].sort()) lines.push(await lineOf(view, name));
+      return { locks: lines.filter(({ line }) => line.length > 0), next };
+    }),
+});
+
+async function lockNames(view: View, first: number): Promise<{ names: Set<string>; next: number | null }> {
+  const names = new Set<string>();
+  // The lease numbers between these two spans stand for the expiry times of single keys.
+  const spans = [
+    { from: Math.max(first, 1), to: DUE_MARKS_FROM },
+    { from: Math.max(first, HANDLES_FROM), to: Number.MAX_SAFE_INTEGER },
+  ];
+  for (const span of spans.filter(({ from, to }) => from < to)) {
+    const { marks, more } = await view.store.leaseMarks(span, { maxKeys: MARKS_PER_CALL });
+    for (const mark of marks) {
+      const name = lockNameOf(view, mark);
+      if (name === null || names.has(name) || view.rights.toRead(entriesOf(name)) !== null) continue;
+      if (names.size >= PAGE && mark.lease > span.from) return { names, next: mark.lease };
+      names.add(name);
+    }
+    if (more) return { names, next: Math.max(marks.at(-1)?.lease ?? 0, span.from + 1) };
+  }
+  return { names, next: null };
+}
+
+/** The first entry of a line holds the lock or leads. If the prefix has too many keys, that entry may be missing. */
+async function lineOf(view: View, name: string) {
+  const { entries, more } = await view.store.range({
+    range: entriesOf(name),
+    limit: LINE.max,
+    keysOnly: true,
+  });
+  const all = entries
+    .filter((entry) => lockNameOf(view, entry) === name)
+    .sort((one, other) => one.createRevision - other.createRevision);
+  const line = all.slice(0, LINE.shown).map(({ createRevision, key, lease }) => ({
+    key: byteString(key),
+    lease,
+    id: String(view.machine.leaseIdOf(lease)),
+    token: createRevision,
+    value: byteString(view.store.get(key)?.value.subarray(0, VALUE_BYTES) ?? Buffer.alloc(0)),
+  }));
+  return { name, line, length: all.length, isComplete: !more };
+}
+
+function lockNameOf({ machine }: View, { key, lease }: Pick<KeyValue, "key" | "lease">): string | null {
+  const [, name, hex] = ENTRY.exec(byteString(key)) ?? [];
+  return name !== undefined && hex === machine.leaseIdOf(lease).toString(16) ? name : null;
+}
+
+function entriesOf(name: string) {
+  return prefixRange(Buffer.from(`${name}/`, "latin1"));
+}
+
+export const LEASE_CALLS = { leases, locks };

@@ -1,0 +1,65 @@
+import type { Service } from "@raftkv/node";
+import { defineCall } from "../call.js";
+import { modeOf } from "../guard.js";
+import { Refusal } from "../replies.js";
+
+/** Tells the page who its user is, and which other nodes serve a page. A stranger learns only that a login is needed. */
+const session = defineCall({
+  kind: "open",
+  takes: {},
+  async run({ login, service }) {
+    const { name, statusAccess = "anybody" } = service.options;
+    const users = service.data()?.machine.users;
+    if (users === undefined) {
+      // This much is in `/v1/status` too, which such a node serves to anybody unless `--status-access` forbids it.
+      const isTold = statusAccess === "anybody";
+      const reason = isTold ? await whyNoData(service) : "it cannot check logins";
+      return { state: "noData" as const, reason, others: isTold ? await othersOf(service) : [] };
+    }
+    const number = login.numberIn(users);
+    const rights = users.rightsOf(number);
+    if (rights === null) return { state: "stranger" as const };
+    return {
+      state: "admitted" as const,
+      node: name,
+      others: await othersOf(service),
+      /** The name is a byte string, or null while users are off. */
+      user: users.enabled ? (users.numbered(number)?.name ?? null) : null,
+      isRoot: rights.isRoot,
+      isReadOnly: modeOf(service) !== "on",
+    };
+  },
+});
+
+const login = defineCall({
+  kind: "open",
+  takes: { user: "text", password: "text" },
+  async run(visitor, { password, user }) {
+    const result = await visitor.service.auth.login(
+      visitor.login,
+      user,
+      Buffer.from(password),
+      () => visitor.isWaiting,
+    );
+    if ("code" in result) throw Refusal.of(result);
+    return { ticket: result.ticket };
+  },
+});
+
+async function othersOf(service: Service): Promise<{ name: string; address: string }[]> {
+  const { members, name: own } = await service.status(false);
+  return members.flatMap(({ client, name, witness }) =>
+    name === own || witness || client === null ? [] : [{ name, address: client }],
+  );
+}
+
+async function whyNoData(service: Service): Promise<string> {
+  const { failure, healing, witness } = await service.status(false);
+  if (failure !== null) return `it has failed with ${failure.code}, and its log says why`;
+  if (healing !== null) return "it is replacing its damaged store with another member's snapshot";
+  return witness
+    ? "it is a witness, which only votes"
+    : "it has not joined a cluster yet, or is still catching up";
+}
+
+export const SESSION_CALLS = { session, login };

@@ -1,0 +1,155 @@
+import { chunkKey, chunkRange, decodeChunk, parseChunkKey, singleKey } from "@raftkv/protocol";
+import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
+import type { KeyValue } from "@raftkv/store";
+import { byteString, defineCall } from "../call.js";
+import { Refusal } from "../replies.js";
+import { Scan } from "../scan.js";
+import type { View } from "../visitor.js";
+
+const PAGE = 50;
+const PREVIEW_BYTES = 200;
+const CHUNKS_BYTES = 2 * 1024 * 1024;
+/** A consumer's position is a short JSON object with this beginning (docs/reference/streams.md). */
+const POSITION = { start: Buffer.from('{"next":'), bytesMax: 512 };
+
+interface StreamRecord extends StreamRecordBytes {
+  readonly seq: number;
+  readonly timestampMs: number;
+}
+
+const streams = defineCall({
+  kind: "read",
+  takes: { prefix: "place", after: "place" },
+  run: (visitor, { after, prefix }) =>
+    visitor.read("login", ({ machine, rights }) => {
+      const isShown = (name: Uint8Array): boolean => rights.toReadStream(name) === null;
+      const page = machine.streams.list({
+        prefix,
+        after: after.length === 0 ? null : after,
+        limit: PAGE,
+        isShown,
+      });
+      return { streams: page.streams.map(shownStream), more: page.more };
+    }),
+});
+
+/** Lists the newest records before the number `before`, or before the stream's end if that is 0. */
+const records = defineCall({
+  kind: "read",
+  takes: { name: "key", before: "count" },
+  run: (visitor, { before, name }) =>
+    visitor.read(chunkRange(name), async (view) => {
+      const stream = view.machine.streams.info(name);
+      if (stream === null) return { stream, records: [] };
+      const found = await recordsBefore(view, stream, before === 0 ? stream.next : before, PAGE);
+      const rows = found.map(({ body, seq, timestampMs }) => ({
+        seq,
+        timestampMs,
+        bytes: body.length,
+        preview: byteString(body.subarray(0, PREVIEW_BYTES)),
+      }));
+      return { stream: shownStream(stream), records: rows };
+    }),
+});
+
+const record = defineCall({
+  kind: "read",
+  takes: { name: "key", seq: "count" },
+  async run(visitor, { name, seq }) {
+    const found = await visitor.read(chunkRange(name), (view) => recordAt(view, name, seq));
+    if (found === null)
+      throw new Refusal("NOT_FOUND", `record ${seq} has been trimmed, or does not exist yet`);
+    const headers = found.headers.map(([key, value]) => [byteString(key), byteString(value)] as const);
+    return { timestampMs: found.timestampMs, body: byteString(found.body), headers };
+  },
+});
+
+/** Takes one step in the search for a stream's consumers. A consumer may keep its position under any key. */
+const findConsumers = defineCall({
+  kind: "read",
+  takes: { stream: "count", prefix: "place", from: "place" },
+  run: (visitor, { from, prefix, stream }) =>
+    visitor.read("login", async (view) => {
+      const scan = new Scan(view, { prefix, from, batch: 1_024, withValues: true });
+      const keys: string[] = [];
+      let searched = 0;
+      for await (const entries of scan.batches()) {
+        searched += entries.length;
+        for (const entry of entries)
+          if (positionIn(entry)?.stream === stream) keys.push(byteString(entry.key));
+      }
+      return { keys, searched, next: scan.cursor };
+    }),
+});
+
+/** Returns how far a consumer is behind, or null if its key or its stream is gone. */
+const lag = defineCall({
+  kind: "read",
+  takes: { name: "key", key: "key" },
+  async run(visitor, { key, name }) {
+    const position = positionIn(await visitor.read(singleKey(key), ({ store }) => store.get(key)));
+    return visitor.read(chunkRange(name), async (view) => {
+      const stream = view.machine.streams.info(name);
+      if (position === null || stream === null || stream.id !== position.stream) return null;
+      const { fromTimestampMs } = position;
+      // A consumer that has handled nothing yet may be waiting for a time instead of a number.
+      const next =
+        typeof fromTimestampMs === "number"
+          ? Math.max(
+              stream.first,
+              (await view.machine.streams.seek(name, { by: "time", at: fromTimestampMs })).chunk,
+            )
+          : position.next;
+      const oldest = await recordAt(view, name, Math.max(next, stream.first));
+      const behindMs = oldest === null ? 0 : Math.max(0, stream.lastTimestampMs - oldest.timestampMs);
+      return { next, records: Math.max(0, stream.next - next), behindMs };
+    });
+  },
+});
+
+function shownStream({ fence, name, ...rest }: StreamInfo) {
+  return { ...rest, name: byteString(name), fence: byteString(fence) };
+}
+
+async function recordAt(view: View, name: Uint8Array, seq: number): Promise<StreamRecord | null> {
+  const stream = view.machine.streams.info(name);
+  const [found] = stream === null || seq >= stream.next ? [] : await recordsBefore(view, stream, seq + 1, 1);
+  return found?.seq === seq ? found : null;
+}
+
+/** Returns up to `limit` records, newest first. A chunk's key has the number of the chunk's first record. */
+async function recordsBefore(
+  { store }: View,
+  { first, name }: StreamInfo,
+  before: number,
+  limit: number,
+): Promise<StreamRecord[]> {
+  const found: StreamRecord[] = [];
+  if (before <= first) return found;
+  const range = { start: chunkRange(name).start, end: chunkKey(name, before) };
+  const { entries } = await store.range({ range, order: "descending", limit, maxBytes: CHUNKS_BYTES });
+  for (const { key, value } of entries) {
+    const { records: all, timestampMs } = decodeChunk(value);
+    const start = parseChunkKey(key)?.seq ?? 0;
+    for (let seq = Math.min(before, start + all.length) - 1; seq >= start; seq -= 1) {
+      if (seq < first || found.length === limit) return found;
+      found.push({ ...(all[seq - start] as StreamRecordBytes), seq, timestampMs });
+    }
+  }
+  return found;
+}
+
+function positionIn(
+  entry: KeyValue | null,
+): { next: number; stream: unknown; fromTimestampMs: unknown } | null {
+  if (entry === null || entry.value.length > POSITION.bytesMax) return null;
+  if (!POSITION.start.equals(entry.value.subarray(0, POSITION.start.length))) return null;
+  try {
+    const { fromTimestampMs, next, stream } = JSON.parse(byteString(entry.value)) as Record<string, unknown>;
+    return Number.isSafeInteger(next) ? { next: next as number, stream, fromTimestampMs } : null;
+  } catch {
+    return null;
+  }
+}
+
+export const STREAM_CALLS = { streams, records, record, findConsumers, lag };

@@ -1,0 +1,58 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Protocol, Service } from "@raftkv/node";
+import { argumentsOf } from "./call.js";
+import type { Call } from "./call.js";
+import { CALLS } from "./calls/calls.js";
+import { checkCall, checkHost, modeOf } from "./guard.js";
+import { PageFiles } from "./page-files.js";
+import { Refusal, sendJson, sendRefusal } from "./replies.js";
+import { Visitor } from "./visitor.js";
+
+const FOLDER = "/console/";
+const CALLS_FOLDER = `${FOLDER}api/`;
+
+/** Serves the web console: the page at `/`, and its files and calls under `/console/`. */
+export function consoleProtocol(service: Service): Protocol {
+  if (service.options.console === "off") return {};
+  const files = new PageFiles();
+  const serve = async (request: IncomingMessage, response: ServerResponse, path: string): Promise<void> => {
+    checkHost(request, service.options);
+    if (path.startsWith(CALLS_FOLDER))
+      await serveCall(service, request, response, path.slice(CALLS_FOLDER.length));
+    else
+      await files.send(request.resume(), response, path === "/" ? "index.html" : path.slice(FOLDER.length));
+  };
+  return {
+    handler: {
+      ownPage(request, response) {
+        const [path = ""] = (request.url ?? "").split("?");
+        if (path !== "/" && !path.startsWith(FOLDER)) return false;
+        serve(request, response, path).catch((error: unknown) => {
+          if (response.destroyed) return;
+          if (!(error instanceof Refusal))
+            service.logger.error({ err: error }, "the console failed to answer");
+          sendRefusal(response, error);
+        });
+        return true;
+      },
+    },
+  };
+}
+
+async function serveCall(
+  service: Service,
+  request: IncomingMessage,
+  response: ServerResponse,
+  name: string,
+): Promise<void> {
+  checkCall(request, service.options);
+  if (!Object.hasOwn(CALLS, name))
+    throw new Refusal("NOT_FOUND", "this node has no such call: reload the page, which may be out of date");
+  const call = CALLS[name as keyof typeof CALLS] as Call;
+  const visitor = await Visitor.of(service, request, response);
+  if (call.kind !== "open") visitor.admit();
+  if (call.kind === "write" && modeOf(service) !== "on")
+    throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
+  const given = await argumentsOf(call, request, service.limits);
+  sendJson(response, 200, await call.run(visitor, given));
+}

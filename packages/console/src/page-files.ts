@@ -1,0 +1,60 @@
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { extname } from "node:path";
+import { promisify } from "node:util";
+import { GUARD_HEADERS, Refusal } from "./replies.js";
+
+const TYPES: Readonly<Record<string, string>> = {
+  ".css": "text/css",
+  ".html": "text/html",
+  ".js": "text/javascript",
+  ".svg": "image/svg+xml",
+  ".txt": "text/plain",
+};
+
+interface PageFile {
+  readonly plain: Buffer;
+  readonly compressed: Buffer;
+  readonly tag: string;
+}
+
+/** The files of the page. They are loaded on the first request, so a node that nobody looks at does not hold them. */
+export class PageFiles {
+  #files: Map<string, PageFile> | null = null;
+
+  async send({ headers, method }: IncomingMessage, response: ServerResponse, name: string): Promise<void> {
+    const file = (this.#files ??= await load()).get(name);
+    if (file === undefined || (method !== "GET" && method !== "HEAD"))
+      throw new Refusal("NOT_FOUND", "the console has no such page");
+    // The browser checks the tag on every visit, so it never runs the page of an earlier version against this node.
+    const caching = {
+      ...GUARD_HEADERS,
+      "cache-control": "no-cache",
+      etag: file.tag,
+      vary: "accept-encoding",
+    };
+    if (headers["if-none-match"] === file.tag) return void response.writeHead(304, caching).end();
+    const isCompressed = /\bgzip\b/.test(String(headers["accept-encoding"]));
+    const body = isCompressed ? file.compressed : file.plain;
+    response.writeHead(200, {
+      ...caching,
+      ...(isCompressed ? { "content-encoding": "gzip" } : {}),
+      "content-length": body.length,
+      "content-type": `${TYPES[extname(name)]}; charset=utf-8`,
+    });
+    response.end(body);
+  }
+}
+
+async function load(): Promise<Map<string, PageFile>> {
+  const { gzip } = await import("node:zlib");
+  const json = await readFile(new URL("page.json", import.meta.url), "utf8");
+  const files = new Map<string, PageFile>();
+  for (const [name, text] of Object.entries(JSON.parse(json) as Record<string, string>)) {
+    const plain = Buffer.from(text);
+    const tag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
+    files.set(name, { plain, compressed: await promisify(gzip)(plain), tag });
+  }
+  return files;
+}

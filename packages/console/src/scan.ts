@@ -1,0 +1,86 @@
+import { performance } from "node:perf_hooks";
+import { chunkRange, parseChunkKey, prefixRange, singleKey } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
+import type { KeyValue } from "@raftkv/store";
+import { byteString } from "./call.js";
+import type { View } from "./visitor.js";
+
+/** One call scans for about this long, and then returns a cursor. No step of browsing depends on the number of keys. */
+const STEP_MS = 40;
+const BATCH_BYTES = 1024 * 1024;
+
+export interface ScanOptions {
+  readonly prefix: Buffer;
+  readonly from: Buffer;
+  /** The number of keys to read from the store at once. */
+  readonly batch: number;
+  /** The revision to read, or 0 for the current one. */
+  readonly revision?: number;
+  readonly withValues?: boolean;
+}
+
+/** Walks through the keys under a prefix that the user may read, in order. It leaves out the records of streams. */
+export class Scan {
+  readonly revision: number;
+  readonly #view: View;
+  readonly #options: ScanOptions;
+  readonly #end: Uint8Array | null;
+  readonly #endMs = performance.now() + STEP_MS;
+  /** The first key that has not been read, or null at the end. */
+  #at: Uint8Array | null;
+
+  constructor(view: View, options: ScanOptions) {
+    const { from, prefix, revision = 0 } = options;
+    this.revision = revision === 0 ? view.store.revision : revision;
+    this.#view = view;
+    this.#options = options;
+    this.#end = prefixRange(prefix).end;
+    this.#at = Buffer.compare(from, prefix) > 0 ? from : prefix;
+  }
+
+  /** The place at which the next call continues, or null if no key is left. */
+  get cursor(): string | null {
+    const part = this.#nextPart();
+    return part === null ? null : byteString(part.start);
+  }
+
+  get isOverdue(): boolean {
+    return performance.now() > this.#endMs;
+  }
+
+  /** Continues at another key. Null ends the scan. */
+  moveTo(key: Uint8Array | null): void {
+    this.#at = key;
+  }
+
+  /** Yields batches until the keys or the time run out. */
+  async *batches(): AsyncGenerator<readonly KeyValue[]> {
+    const { isWanted, machine, store } = this.#view;
+    const { batch: limit, withValues = false } = this.#options;
+    const streamOf = (key: Uint8Array): Uint8Array | null => {
+      const name = parseChunkKey(key)?.name;
+      return name !== undefined && machine.streams.has(name) ? name : null;
+    };
+    const held = store.hold(this.revision);
+    try {
+      for (let range = this.#nextPart(); range !== null; range = this.isOverdue ? null : this.#nextPart()) {
+        const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted };
+        const { entries, more } = await held.range(query);
+        if (!isWanted()) return;
+        const last = more ? entries.at(-1)?.key : undefined;
+        const stream = last === undefined ? null : streamOf(last);
+        this.#at =
+          last === undefined ? range.end : (stream === null ? singleKey(last) : chunkRange(stream)).end;
+        yield entries.filter(({ key }) => streamOf(key) === null);
+      }
+    } finally {
+      held.release();
+    }
+  }
+
+  #nextPart(): KeyRange | null {
+    return this.#at === null
+      ? null
+      : this.#view.rights.readable.firstPartOf({ start: this.#at, end: this.#end });
+  }
+}

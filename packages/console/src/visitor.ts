@@ -1,0 +1,99 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Command, CommandResult, Rights } from "@raftkv/fsm";
+import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
+import { refusalOf } from "@raftkv/node/console";
+import { REPLY_ERROR } from "@raftkv/protocol";
+import type { Reply, WireRequest } from "@raftkv/protocol";
+import { Refusal } from "./replies.js";
+
+/** The page sends its login in a header, not in a cookie, so the browser never adds it to another site's request. */
+const TICKET_HEADER = "raftkv-ticket";
+/** A person is waiting, so a read gives up sooner than a program's would. */
+const READ_DEADLINE_MS = 5_000;
+
+/** The data that a read sees, with its user's permissions in that same state (A2). */
+export interface View extends ServiceData {
+  readonly rights: Rights;
+  readonly isWanted: () => boolean;
+}
+
+/** The person behind one request. All requests go through the service with that person's login, like any client's. */
+export class Visitor {
+  readonly service: Service;
+  readonly login: Login;
+  readonly #response: ServerResponse;
+  #connection: ServiceConnection | null = null;
+
+  private constructor(service: Service, login: Login, response: ServerResponse) {
+    this.service = service;
+    this.login = login;
+    this.#response = response;
+  }
+
+  static async of(service: Service, request: IncomingMessage, response: ServerResponse): Promise<Visitor> {
+    const base = service.auth.ofSocket(request.socket);
+    const ticket = request.headers[TICKET_HEADER];
+    const login = typeof ticket === "string" ? await service.auth.ofToken(base, ticket) : null;
+    return new Visitor(service, login ?? base, response);
+  }
+
+  get isWaiting(): boolean {
+    return !this.#response.destroyed;
+  }
+
+  get connection(): ServiceConnection {
+    if (this.#connection !== null) return this.#connection;
+    const connection = this.service.connect({ unsentBytes: 0, onFull: () => undefined });
+    if (this.isWaiting) this.#response.once("close", () => connection.close());
+    else connection.close();
+    return (this.#connection = connection.as(this.login));
+  }
+
+  /** Checks the login against this node's own state, so it works without a leader. @throws {Refusal} */
+  admit(need: AccessLevel = "login"): void {
+    const { auth } = this.service;
+    // A node without data knows no users, and so cannot tell whether a login is needed.
+    if (this.service.data() === null) throw new Refusal("UNAVAILABLE", "this node does not serve data");
+    const denial = auth.refusalOf(this.login, need);
+    if (denial !== null) throw Refusal.of(denial);
+  }
+
+  /** Runs a linearizable read. If `needs` is only a login, `run` must leave out whatever the user may not read. */
+  read<Result>(needs: Read<Result>["needs"], run: (view: View) => Result | Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.connection.query<Result>({
+        needs,
+        linearizable: true,
+        isLarge: true,
+        deadlineMs: READ_DEADLINE_MS,
+        run: ({ machine, store }) => {
+          const rights = machine.users.rightsOf(this.login.numberIn(machine.users)) as Rights;
+          return run({ machine, store, rights, isWanted: () => this.isWaiting });
+        },
+        send(result) {
+          resolve(result);
+          return 0;
+        },
+        refused: (refusal) => reject(Refusal.of(refusal)),
+      });
+    });
+  }
+
+  write(command: Command): Promise<CommandResult> {
+    return new Promise((resolve, reject) => {
+      this.connection.write(command, 0, {
+        done: (result) =>
+          result.kind === "refused" ? reject(Refusal.of(refusalOf(result))) : resolve(result),
+        refused: (refusal) => reject(Refusal.of(refusal)),
+      });
+    });
+  }
+
+  askLeader<Answer extends Reply>(request: WireRequest): Promise<Answer> {
+    return new Promise((resolve, reject) => {
+      this.connection.askLeader(request, (reply) =>
+        reply.op === REPLY_ERROR ? reject(Refusal.of(reply)) : resolve(reply as Answer),
+      );
+    });
+  }
+}
