@@ -62,6 +62,8 @@ async function check(command) {
 try {
   await import("./node-version.mjs");
   await installPrograms();
+  // Nothing else tests the console's page, so in CI a missing browser is a failure.
+  if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";
   // Lint runs even if the tests have failed. Only a signal stops the run early.
   for (const command of [...COUNTING, "npm run lint"]) if (!isInterrupted) await check(command);
   if (isInterrupted) totals.failed.push({ title: ".ci/run", error: "a signal has ended it" });
