@@ -1,4 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
+import { Cluster } from "./cluster/cluster.js";
 import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
 import { Login } from "./login.js";
@@ -12,6 +13,7 @@ import { Text } from "./parts/text.js";
 import { Streams } from "./streams/streams.js";
 
 const VIEWS = [
+  { name: "cluster", title: "Cluster", View: Cluster },
   { name: "keys", title: "Keys", View: Keys },
   { name: "streams", title: "Streams", View: Streams },
   { name: "leases", title: "Leases", View: Leases },

@@ -1,3 +1,4 @@
+import { CLUSTER_CALLS } from "./cluster.js";
 import { KEY_CALLS } from "./key.js";
 import { KEY_LIST_CALLS } from "./key-lists.js";
 import { LEASE_CALLS } from "./leases.js";
@@ -8,6 +9,7 @@ import { STREAM_CALLS } from "./streams.js";
 /** Every call of the page, by the name in its path. The calls are private to the page, and may change with it. */
 export const CALLS = {
   ...SESSION_CALLS,
+  ...CLUSTER_CALLS,
   ...KEY_LIST_CALLS,
   ...KEY_CALLS,
   ...STREAM_CALLS,

@@ -1,0 +1,120 @@
+import { call, useLoad } from "../parts/calls.js";
+import type { Result } from "../parts/calls.js";
+import { duration, number, size, time } from "../parts/format.js";
+import { Await, Command, Empty, Facts, Panel } from "../parts/notices.js";
+import { Escaped } from "../parts/text.js";
+import { Charts, KEPT_SECONDS } from "./charts.js";
+import { MemberTable } from "./member-table.js";
+
+export type State = Result<"cluster">;
+
+const POLL_MS = 1_000;
+const TIMEOUT_MS = 4_000;
+const EVENTS_SHOWN = 8;
+const SIGNS = { good: "✓", warn: "!", bad: "✕" };
+
+export function Cluster() {
+  return <Await of={useLoad("cluster", load, POLL_MS)}>{(state) => <Overview state={state} />}</Await>;
+}
+
+/** The node sends only the points that are new or corrected, and they replace the end of the page's own. */
+async function load(signal: AbortSignal, previous: State | undefined): Promise<State> {
+  const next = await call("cluster", { since: previous?.stampMs ?? 0 }, signal, TIMEOUT_MS);
+  const from = next.points[0]?.[0] ?? Infinity;
+  const oldest = next.stampMs / 1000 - KEPT_SECONDS;
+  const kept = previous?.points.filter(([second]) => second >= oldest && second < from) ?? [];
+  return { ...next, points: [...kept, ...next.points] };
+}
+
+function Overview({ state }: { state: State }) {
+  const { detail, findings, level, marks, store, text } = state;
+  return (
+    <div class="cluster">
+      <div class="verdict">
+        <span class={`sign ${level}`} aria-hidden="true">
+          {SIGNS[level]}
+        </span>
+        <p role="status">{text}</p>
+        <p class="muted">{detail}</p>
+      </div>
+      <div class="cluster-main stack">
+        <MemberTable state={state} />
+        <Charts state={state} />
+      </div>
+      <div class="cluster-side stack">
+        {findings.length > 0 && <Findings findings={findings} />}
+        <Panel title="Store">
+          {store === null ? <Empty>No member with data answers.</Empty> : <Store {...store} />}
+        </Panel>
+        <Panel title="Events">
+          <Events marks={marks} />
+        </Panel>
+      </div>
+    </div>
+  );
+}
+
+function Findings({ findings }: Pick<State, "findings">) {
+  return (
+    <section class="panel findings" aria-label="What to do">
+      {findings.map(({ about, advice, level, reason, title }) => (
+        <div key={title} class={`finding ${level}`}>
+          <h2>{about === null ? title.charAt(0).toUpperCase() + title.slice(1) : title}</h2>
+          <p>
+            <WithCommands text={reason} />
+          </p>
+          <p class="muted">
+            <WithCommands text={advice} />
+          </p>
+        </div>
+      ))}
+    </section>
+  );
+}
+
+function WithCommands({ text }: { text: string }) {
+  const parts = text.split("`");
+  return (
+    <>
+      {parts.map((part, at) =>
+        at % 2 === 1 ? <Command key={at}>{part}</Command> : <Escaped key={at} text={part} />,
+      )}
+    </>
+  );
+}
+
+function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable<State["store"]>) {
+  const percent = storeBytes === 0 ? 0 : Math.round((100 * historyBytes) / storeBytes);
+  return (
+    <>
+      <Facts of={{ Keys: number(keys), Revision: number(revision) }} />
+      <div class="history">
+        <p>
+          {storeBytes === 0
+            ? "The store is small, or not measured yet."
+            : `History is ${percent} % of ${size(storeBytes)}.`}
+        </p>
+        <progress max={100} value={percent} aria-label="The share of history" />
+        <p class="muted">
+          {keepMs === 0 ? "Old versions are kept forever." : `Old versions are kept for ${duration(keepMs)}.`}{" "}
+          The size is measured once a minute.
+        </p>
+      </div>
+    </>
+  );
+}
+
+function Events({ marks }: Pick<State, "marks">) {
+  if (marks.length === 0) return <Empty>Nothing has happened in the last ten minutes.</Empty>;
+  return (
+    <ol class="events">
+      {marks.slice(0, EVENTS_SHOWN).map(({ kind, second, text }, at) => (
+        <li key={at} class={kind}>
+          <time class="muted">{time(second * 1000).slice(-8)}</time>
+          <span>{text}</span>
+        </li>
+      ))}
+      {marks.length > EVENTS_SHOWN && <li class="muted">The curves show the earlier events.</li>}
+    </ol>
+  );
+}

@@ -1,0 +1,104 @@
+import type { MemberVitals } from "@raftkv/node";
+
+export type Vitals = Extract<MemberVitals, { state: "answered" }>["vitals"];
+type Sample = Vitals["samples"][number];
+export type Mark = Pick<Vitals["marks"][number], "second" | "kind" | "text">;
+
+export const KEPT_SECONDS = 600;
+const MARKS_MAX = 50;
+
+/** One second of the whole cluster. A latency is in milliseconds, and null in a second without such requests. */
+export type Point = readonly [
+  second: number,
+  writes: number,
+  reads: number,
+  writeMedian: number | null,
+  writeP99: number | null,
+  readMedian: number | null,
+  readP99: number | null,
+];
+
+/** Adds up the members' samples. It remembers them, so the curves keep the share of a member that dies. */
+export class Curves {
+  readonly #members = new Map<string, { samples: Map<number, Sample>; marks: readonly Mark[] }>();
+  /** `stampMs` is the time of the update that last computed the point. */
+  #points: { readonly point: Point; readonly stampMs: number }[] = [];
+  #firstSecond = Infinity;
+
+  /** Takes the members' samples from `fromSecond` on, and computes the points up to `lastSecond` again. */
+  update(
+    all: ReadonlyMap<string, Vitals>,
+    span: { fromSecond: number; lastSecond: number; stampMs: number },
+  ): void {
+    const { fromSecond, lastSecond, stampMs } = span;
+    const oldest = lastSecond - KEPT_SECONDS + 1;
+    for (const [name, { marks, samples }] of all) {
+      const known = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
+      const started = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
+      for (const sample of samples) known.samples.set(sample.second, sample);
+      // A member forgets its marks when it restarts.
+      known.marks = [...known.marks.filter(({ second }) => second < started - 1), ...marks];
+      this.#members.set(name, known);
+      this.#firstSecond = Math.min(this.#firstSecond, started);
+    }
+    for (const known of this.#members.values()) {
+      for (const second of known.samples.keys()) if (second < oldest) known.samples.delete(second);
+      known.marks = known.marks.filter(({ second }) => second >= oldest);
+    }
+    const from = Math.max(fromSecond, oldest, this.#firstSecond);
+    const boundsMs = [...all.values()][0]?.boundsMs ?? [];
+    this.#points = this.#points.filter(({ point: [second] }) => second >= oldest && second < from);
+    for (let second = from; second <= lastSecond; second += 1)
+      this.#points.push({ point: this.#pointOf(second, boundsMs), stampMs });
+  }
+
+  /** The writes in the last second. */
+  get writes(): number {
+    return this.#points.at(-1)?.point[1] ?? 0;
+  }
+
+  /** Newest first. Every member reports the same election, which is listed once, at its earliest sighting. */
+  get marks(): Mark[] {
+    const all = [...this.#members.values()].flatMap(({ marks }) => marks).sort((a, b) => a.second - b.second);
+    const isRepeat = ({ kind, text }: Mark, at: number): boolean =>
+      kind === "election" && all.findIndex((other) => other.text === text) < at;
+    return all
+      .filter((mark, at) => !isRepeat(mark, at))
+      .slice(-MARKS_MAX)
+      .reverse();
+  }
+
+  pointsSince(stampMs: number): Point[] {
+    return this.#points.filter((one) => one.stampMs > stampMs).map(({ point }) => point);
+  }
+
+  #pointOf(second: number, boundsMs: readonly number[]): Point {
+    const samples = [...this.#members.values()].flatMap((member) => member.samples.get(second) ?? []);
+    const together = (times: "writeTimes" | "readTimes"): number[] =>
+      [...boundsMs, Infinity].map((_, at) => sum(samples.map((sample) => sample[times][at] ?? 0)));
+    const [writes, reads] = [together("writeTimes"), together("readTimes")];
+    return [
+      second,
+      sum(writes),
+      sum(samples.map((sample) => sample.reads)),
+      quantile(writes, boundsMs, 0.5),
+      quantile(writes, boundsMs, 0.99),
+      quantile(reads, boundsMs, 0.5),
+      quantile(reads, boundsMs, 0.99),
+    ];
+  }
+}
+
+const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
+
+/** Interpolates within a bucket, as Prometheus and `raftkv top` do. Three digits are more than the buckets can tell. */
+function quantile(counts: readonly number[], boundsMs: readonly number[], share: number): number | null {
+  let left = share * sum(counts);
+  for (const [at, count] of counts.entries()) {
+    const lowMs = boundsMs[at - 1] ?? 0;
+    if (count > 0 && left <= count)
+      return Number((lowMs + (((boundsMs[at] ?? lowMs) - lowMs) * left) / count).toPrecision(3));
+    left -= count;
+  }
+  return null;
+}

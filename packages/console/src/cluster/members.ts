@@ -1,0 +1,62 @@
+import type { MemberVitals } from "@raftkv/node";
+import type { Vitals } from "./curves.js";
+
+/** Everything that this node has learned about one member. */
+export interface Member {
+  readonly name: string;
+  readonly peer: string;
+  readonly client: string | null;
+  readonly role: "leader" | "follower" | "candidate" | "learner" | "unstarted";
+  readonly isWitness: boolean;
+  readonly isVoter: boolean;
+  /** A member is `cutOff` if the leader hears it, but this node does not. */
+  readonly state: "answered" | "older" | "late" | "cutOff" | "down";
+  /** The last error of this node's connection to the member. */
+  readonly error: string | null;
+  /** The log entries that the member lacks, or null if that is unknown. */
+  readonly lag: number | null;
+  /** How far the member's clock is ahead of the median of all members' clocks. */
+  readonly clockAheadMs: number | null;
+  readonly vitals: Vitals | null;
+}
+
+/** Joins the members' own reports with the leader's view of them. `all` begins with this node. */
+export function membersOf(all: readonly MemberVitals[]): Member[] {
+  const answers = all.filter((one) => one.state === "answered");
+  const reports = answers.map(({ vitals }) => vitals);
+  // A deposed leader may not know of its successor yet, so only the newest term counts.
+  const term = Math.max(...reports.map(({ status }) => status.term));
+  const leader = reports.find(({ status }) => status.term === term && status.leader !== null)?.status.leader;
+  const roster = (reports.find(({ status }) => status.name === leader) ?? reports[0])?.members ?? [];
+  const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
+  const medianMs = median(answers.map(({ clockAheadMs }) => clockAheadMs));
+  const members = all.map((one): Member => {
+    const { name } = one;
+    const info = roster.find((member) => member.name === name);
+    const vitals = one.state === "answered" ? one.vitals : null;
+    const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
+    const role = info?.role ?? "unstarted";
+    const isHeard = info?.alive === true || name === leader;
+    return {
+      name,
+      peer: info?.peer ?? "",
+      client: info?.client ?? null,
+      role: name === leader ? "leader" : role !== "voter" ? role : isCandidate ? "candidate" : "follower",
+      isWitness: info?.witness ?? false,
+      isVoter: role === "voter",
+      state: one.state !== "unreachable" ? one.state : isHeard ? "cutOff" : "down",
+      error: one.state === "unreachable" ? one.reason : null,
+      lag: info?.lag ?? (vitals && lastIndex - vitals.status.lastIndex),
+      clockAheadMs: one.state === "answered" ? one.clockAheadMs - medianMs : null,
+      vitals,
+    };
+  });
+  return members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+}
+
+/** Of two middle values, this takes the one nearer to this node's own clock, which is 0. */
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  return Math.abs(low) < Math.abs(high) ? low : high;
+}

@@ -1,0 +1,110 @@
+import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
+import type { MemberVitals, Service } from "@raftkv/node";
+import { performance } from "@raftkv/protocol/timers";
+import { Curves, KEPT_SECONDS } from "./curves.js";
+import type { Vitals } from "./curves.js";
+import { certificateEndMs, diagnose } from "./findings.js";
+import { membersOf } from "./members.js";
+import type { Member } from "./members.js";
+
+/** This is a little less than the pages' interval, so that a single page gets new figures at every poll. */
+const FRESH_MS = 950;
+/** A busy member may miss a deadline. Its last report stands in for this long, so that its row does not flicker. */
+const PATIENCE_MS = 2_500;
+/** A second is complete once every member's clock has passed it, and the clocks may differ by this much. */
+const SKEW_MS = 500;
+/** Each gathering repeats this many seconds of the one before. */
+const OVERLAP_SECONDS = 2;
+
+/** Gathers the members' vitals for all pages of one node, and only while a page asks. */
+export class Overview {
+  readonly #service: Pick<Service, "options" | "vitals">;
+  readonly #curves = new Curves();
+  readonly #answers = new Map<string, { readonly answer: MemberVitals; readonly atMs: number }>();
+  #latest: { readonly atMs: number; readonly state: Promise<ClusterState> } | null = null;
+  /** True after a member has returned, because it may have samples from the time in which it did not answer. */
+  #wantsAll = true;
+
+  constructor(service: Pick<Service, "options" | "vitals">) {
+    this.#service = service;
+  }
+
+  /** Returns the cluster's state, with the points that have changed since the result whose `stampMs` is given. */
+  async since(stampMs: number) {
+    const atMs = performance.now();
+    if (this.#latest === null || atMs - this.#latest.atMs >= FRESH_MS)
+      this.#latest = { atMs, state: this.#gather(atMs, this.#latest?.atMs ?? -Infinity) };
+    const state = await this.#latest.state;
+    // A stamp from the future was made by another node behind the same proxy, or before the clock was set back.
+    return { ...state, points: this.#curves.pointsSince(stampMs > state.stampMs ? 0 : stampMs) };
+  }
+
+  async #gather(atMs: number, previousMs: number): Promise<ClusterState> {
+    const missed = this.#wantsAll ? Infinity : Math.ceil((atMs - previousMs) / 1000);
+    const seconds = Math.min(KEPT_SECONDS, missed + OVERLAP_SECONDS);
+    const stampMs = Date.now();
+    const lastSecond = Math.floor((stampMs - SKEW_MS) / 1000) - 1;
+    const gathered = await this.#service.vitals(seconds + OVERLAP_SECONDS);
+    const reports = new Map<string, Vitals>();
+    this.#wantsAll = false;
+    const all = gathered.map((answer) => {
+      const last = this.#answers.get(answer.name);
+      if (answer.state === "late" && last !== undefined && atMs - last.atMs < PATIENCE_MS) return last.answer;
+      if (answer.state !== "answered") return answer;
+      if (last?.atMs !== previousMs && seconds < KEPT_SECONDS) this.#wantsAll = true;
+      this.#answers.set(answer.name, { answer, atMs });
+      reports.set(answer.name, answer.vitals);
+      return answer;
+    });
+    this.#curves.update(reports, { fromSecond: lastSecond - seconds, lastSecond, stampMs });
+    return stateOf(membersOf(all), this.#curves, this.#service.options, stampMs);
+  }
+}
+
+type ClusterState = ReturnType<typeof stateOf>;
+
+function stateOf(
+  members: readonly Member[],
+  curves: Curves,
+  { auto, name }: Service["options"],
+  stampMs: number,
+) {
+  return {
+    stampMs,
+    node: name,
+    ...diagnose({
+      members,
+      node: name,
+      isAuto: auto === true,
+      writesPerSecond: curves.writes,
+      nowMs: stampMs,
+    }),
+    members: members.map(rowOf),
+    store: storeOf(members),
+    marks: curves.marks,
+  };
+}
+
+function rowOf(member: Member) {
+  const { client, clockAheadMs, isWitness, lag, name, role, state, vitals } = member;
+  const figures = vitals && {
+    diskFreeBytes: vitals.status.diskFreeBytes,
+    storeBytes: vitals.status.history?.storeBytes ?? null,
+    logBytes: vitals.logBytes,
+    memoryBytes: vitals.memoryBytes,
+    version: vitals.status.version,
+    clockAheadMs: clockAheadMs ?? 0,
+    isClockWrong: Math.abs(clockAheadMs ?? 0) > CLOCK_TOLERANCE_MS,
+    certificateEndMs: certificateEndMs(member),
+  };
+  return { name, client, role, isWitness, state, lag, figures };
+}
+
+/** Describes the leader's store, because the leader's limit is the one that applies to the history. */
+function storeOf(members: readonly Member[]) {
+  const withData = members.filter(({ vitals }) => vitals?.status.history);
+  const status = (withData.find(({ role }) => role === "leader") ?? withData[0])?.vitals?.status;
+  if (!status?.history) return null;
+  const { bytes: historyBytes, keepMs, storeBytes } = status.history;
+  return { keys: status.keys, revision: status.revision, storeBytes, historyBytes, keepMs };
+}
