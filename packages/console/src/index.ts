@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Protocol, Service } from "@raftkv/node";
+import { formatHostPort } from "@raftkv/node/console";
 import { argumentsOf } from "./call.js";
 import type { Call } from "./call.js";
 import { CALLS } from "./calls/calls.js";
@@ -14,6 +15,9 @@ const CALLS_FOLDER = `${FOLDER}api/`;
 /** Serves the web console: the page at `/`, and its files and calls under `/console/`. */
 export function consoleProtocol(service: Service): Protocol {
   if (service.options.console === "off") return {};
+  const { advertiseClient, clientCertificates, witness } = service.options;
+  const url = `${clientCertificates === null ? "http" : "https"}://${formatHostPort(advertiseClient)}/`;
+  if (!witness) service.logger.info({ url }, `the console is at ${url}`);
   const files = new PageFiles();
   const serve = async (request: IncomingMessage, response: ServerResponse, path: string): Promise<void> => {
     checkHost(request, service.options);

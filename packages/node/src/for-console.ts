@@ -1,4 +1,4 @@
 // This entry point serves only packages/console. It is not part of the public interface.
-export { hostOf, isOwnHost } from "./net/own-host.js";
+export { UNKNOWN_HOST, hostOf, isOwnHost } from "./net/own-host.js";
 export { refusalOf } from "./service/refusals.js";
-export { isLoopback } from "./settings/host-port.js";
+export { formatHostPort, isLoopback } from "./settings/host-port.js";

@@ -23,6 +23,13 @@ export interface ClusterState {
   readonly nodes: readonly ClusterNode[];
   /** Whether `cluster stop` ran after the last start, in which case the nodes are expected to be down. */
   readonly stopRequested: boolean;
+  /** The node settings that the last `cluster start` was given as flags. `cluster start-node` uses them too. */
+  readonly settings?: ClusterSettings;
+}
+
+export interface ClusterSettings {
+  readonly console?: string | undefined;
+  readonly consoleHosts?: string | undefined;
 }
 
 export function nodeDirectory(directory: string, name: string): string {
@@ -67,6 +74,14 @@ function nodeIn(path: string, value: unknown): ClusterNode {
   };
 }
 
+function settingsIn(value: unknown): ClusterSettings {
+  const text = (name: keyof ClusterSettings): string | undefined => {
+    const given = (value as Record<string, unknown> | null)?.[name];
+    return typeof given === "string" ? given : undefined;
+  };
+  return { console: text("console"), consoleHosts: text("consoleHosts") };
+}
+
 /** Returns null if there is no cluster file. Throws BAD_CLUSTER_FILE if it is unreadable, malformed or too new. */
 export function readCluster(directory: string): ClusterState | null {
   const path = join(directory, FILE);
@@ -83,11 +98,12 @@ export function readCluster(directory: string): ClusterState | null {
   } catch (error) {
     throw damaged(path, (error as Error).message);
   }
-  const { format, nodes, stopRequested } = content;
+  const { format, nodes, settings, stopRequested } = content;
   if (format !== FORMAT)
     throw damaged(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
   if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it lists no nodes");
-  return { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
+  const state = { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
+  return settings === undefined ? state : { ...state, settings: settingsIn(settings) };
 }
 
 export function readClusterOrNull(directory: string): ClusterState | null {
@@ -113,7 +129,8 @@ export function requireNode(state: ClusterState, name: string): ClusterNode {
 
 /** Replaces the cluster file atomically, because another command may read it at any time. */
 export function writeCluster(directory: string, state: ClusterState): void {
-  const content = { format: FORMAT, stopRequested: state.stopRequested, nodes: state.nodes };
+  const { nodes, settings, stopRequested } = state;
+  const content = { format: FORMAT, stopRequested, settings, nodes };
   const temporary = join(directory, `${FILE}.${process.pid}.tmp`);
   // Without the flush, a power loss after the rename could leave an empty file and a cluster that cannot start.
   writeFileSync(temporary, `${JSON.stringify(content, null, 2)}\n`, { flush: true });

@@ -1,6 +1,6 @@
 import { splitAddress } from "../connect/address.js";
 import { usageError } from "../errors.js";
-import type { ClusterNode, ClusterState } from "./directory.js";
+import type { ClusterNode, ClusterSettings, ClusterState } from "./directory.js";
 import { findFreePorts } from "./ports.js";
 import type { WantedPort } from "./ports.js";
 
@@ -17,6 +17,7 @@ export interface ClusterWish {
   readonly nodes: number | null;
   readonly clientPort: number | null;
   readonly peerPort: number | null;
+  readonly settings?: ClusterSettings;
 }
 
 function requireWhole(option: string, value: number, from: number, to: number): void {

@@ -28,6 +28,7 @@ export interface Ending {
 
 function rawOptions(directory: string, state: ClusterState, node: ClusterNode) {
   return {
+    ...state.settings,
     name: node.name,
     dataDir: nodeDirectory(directory, node.name),
     // Only a node's first start may initialize its directory (R25). A later start must fail if the data is gone.
@@ -68,6 +69,8 @@ export function spawnNode(
   if (raw.init) args.push("--init");
   args.push("--listen-client", raw.listenClient, "--listen-peer", raw.listenPeer);
   args.push("--initial-cluster", raw.initialCluster);
+  if (raw.console !== undefined) args.push(`--console=${raw.console}`);
+  if (raw.consoleHosts !== undefined) args.push(`--console-hosts=${raw.consoleHosts}`);
   const child = spawn(process.execPath, args, {
     detached: true,
     stdio: ["ignore", log, log],

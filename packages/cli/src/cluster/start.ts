@@ -46,6 +46,7 @@ export interface StartedCluster {
   readonly started: readonly StartedNode[];
   readonly tls: Tls | null;
   readonly servesEtcd: boolean;
+  readonly servesConsole?: boolean;
 }
 
 export interface EndedNode {
@@ -109,16 +110,19 @@ function startUnderLock(
       checkResumed(directory, recorded, wish);
       await waitUntilGone(directory, recorded.nodes, ENDING_LIMIT_MS);
     }
-    const planned = { ...(recorded ?? (await planCluster(wish))), stopRequested: false };
+    const { nodes } = recorded ?? (await planCluster(wish));
+    const planned = { nodes, stopRequested: false, settings: wish.settings ?? {} };
     let tls: Tls | null = null;
     let nodeEnv = env;
     let servesEtcd = true;
+    let servesConsole = true;
     for (const node of planned.nodes) {
       const options = await readNodeOptions(directory, planned, node, env);
       // These values are the same for every node, since the nodes differ only in name and address.
       tls = tlsOfNodes(options, env);
       nodeEnv = withLogStyle(env, options, logReader);
       servesEtcd = options.etcdApi !== "off";
+      servesConsole = options.console !== "off";
     }
     await requireFreePorts(wantedPorts(planned.nodes), recorded === null ? CHOOSE_PORTS : FREE_PORTS);
     // The plan is written before any node is spawned, so that an interrupted start can be resumed.
@@ -131,7 +135,7 @@ function startUnderLock(
       state = withNode(state, node.name, { pid: process.pid });
       writeCluster(directory, state);
     }
-    return { directory, state, resumed: recorded !== null, started, tls, servesEtcd };
+    return { directory, state, resumed: recorded !== null, started, tls, servesEtcd, servesConsole };
   });
 }
 

@@ -17,7 +17,7 @@ import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { throttled } from "../output/progress-lines.js";
 import { runCluster } from "./cluster/start.js";
-import { directoryOption, jsonOption, newDirectoryOption, timeoutOption } from "./options.js";
+import { directoryOption, jsonOption, newDirectoryOption, textOption, timeoutOption } from "./options.js";
 
 function absolute(context: Context, dir: string): string {
   return realPath(directoryArgument(context, "--dir", dir));
@@ -101,6 +101,11 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
             describe: "the port of n1; the other nodes count up from it, and 0 picks free ports",
             defaultDescription: "7501",
           })
+          .option("console", {
+            ...textOption("the nodes' web console: off, read-only or on"),
+            defaultDescription: "on",
+          })
+          .option("console-hosts", textOption("further names under which browsers reach the nodes: NAME,…"))
           .option("detach", {
             type: "boolean",
             default: false,
@@ -125,6 +130,7 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
               nodes: optionalNumber("--nodes", argv.nodes),
               clientPort: optionalNumber("--client-port", argv.clientPort),
               peerPort: optionalNumber("--peer-port", argv.peerPort),
+              settings: { console: argv.console, consoleHosts: argv.consoleHosts },
             },
             detach: argv.detach,
             json: argv.json,

@@ -20,6 +20,8 @@ const SETTINGS = Object.keys({
   authWithoutPeerTls: true,
   statusAccess: true,
   etcdApi: true,
+  console: true,
+  consoleHosts: true,
   fsmSyncMode: true,
   logLevel: true,
 } satisfies Record<Exclude<keyof EmbedSettings, KnobName>, true>).concat(Object.keys(KNOBS));

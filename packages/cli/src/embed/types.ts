@@ -30,6 +30,8 @@ export type EmbedSettings = Pick<
   | "authWithoutPeerTls"
   | "statusAccess"
   | "etcdApi"
+  | "console"
+  | "consoleHosts"
   | "fsmSyncMode"
   | "logLevel"
 >;

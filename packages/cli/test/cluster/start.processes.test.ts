@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
-import { itLong, until } from "@raftkv/kit";
+import { closeWithTest, httpGet, itLong, until } from "@raftkv/kit";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.
@@ -16,6 +16,7 @@ describe("a new cluster of real processes", () => {
   const expectReadableLog = (name: string): void => {
     const lines = here.logLines(name);
     expect(lines.join("\n")).to.contain(`: listening: clients at ${here.endpoint(name)}`);
+    expect(lines.join("\n")).to.contain(`: the console is at http://${here.endpoint(name)}/`);
     for (const line of lines)
       expect(line).to.match(new RegExp(`^\\d{4}-\\S+Z [A-Z]+ +${name} group 1 term \\d+: \\w`));
   };
@@ -24,6 +25,7 @@ describe("a new cluster of real processes", () => {
     const { out, err } = await here.must(`cluster start ${FREE_PORTS} --detach`);
     expect(err).to.contain("starting 3 nodes in ");
     expect(out.toString()).to.contain("raftkv kv put greeting hello").and.to.contain("raftkv cluster stop");
+    expect(out.toString()).to.contain(`In a browser: http://${here.endpoint("n1")}/\n`);
     for (const node of here.nodes()) expect(out.toString()).to.contain(node.client);
     const ports = here.nodes().map(({ client }) => Number(client.split(":")[1]));
     expect(ports.map((port) => port - (ports[0] ?? 0))).to.deep.equal([0, 1, 2]);
@@ -153,5 +155,24 @@ describe("a new cluster of real processes", () => {
     } finally {
       await new Promise((resolve) => server.close(resolve));
     }
+  });
+});
+
+describe("a local cluster's console", () => {
+  it("stays off when a node is started again, and is back after a start without the flag", async () => {
+    const here = closeWithTest(new ClusterFolder());
+    const start = async (flags: string): Promise<unknown> => {
+      const { out } = await here.must(`cluster start --detach --json --nodes 1${flags}`);
+      return (JSON.parse(out.toString()) as { console: unknown }).console;
+    };
+    const isServed = async (): Promise<boolean> => (await httpGet(here.endpoint("n1"), "/")).ok;
+    expect((await here.run(`cluster start ${FREE_PORTS} --console maybe`)).err).to.contain("read-only or on");
+    expect(await start(` ${FREE_PORTS} --console off`)).to.equal(null);
+    await here.must("cluster kill n1");
+    await here.must("cluster start-node n1");
+    expect(await isServed()).to.equal(false);
+    await here.must("cluster stop");
+    expect(await start("")).to.equal(`http://${here.endpoint("n1")}/`);
+    expect(await isServed()).to.equal(true);
   });
 });

@@ -3,6 +3,9 @@ import { isIP } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { NodeOptions } from "../settings/options.js";
 
+export const UNKNOWN_HOST =
+  "this node does not know the name in the address: use its IP address, or add the name to --console-hosts";
+
 /** Returns the host and port to which a request was addressed, over either version of HTTP. */
 export function hostOf({ headers }: IncomingMessage): string {
   return String(headers[":authority"] ?? headers.host ?? "");
@@ -17,8 +20,9 @@ export function isOwnHost(request: IncomingMessage, options: NodeOptions): boole
   if (!URL.canParse(url)) return false;
   const name = plainName(new URL(url).hostname);
   if (name.startsWith("[") || isIP(name) !== 0 || name === "localhost") return true;
-  const { advertiseClient, consoleHosts = [], listenClient } = options;
-  if ([advertiseClient.host, listenClient.host, ...consoleHosts].map(plainName).includes(name)) return true;
+  const { advertiseClient, consoleHosts = [], listenClient, listenMetrics = listenClient } = options;
+  const names = [advertiseClient.host, listenClient.host, listenMetrics.host, ...consoleHosts];
+  if (names.map(plainName).includes(name)) return true;
   const { socket } = request;
   return socket instanceof TLSSocket && socket.getX509Certificate()?.checkHost(name) !== undefined;
 }

@@ -37,15 +37,21 @@ async function sayServing(
   });
   // A dead node is only a warning, because the cluster serves without it.
   for (const { node, how } of ended) context.err.write(`warning: ${node.name} is not running: ${how}\n`);
+  const address = cluster.servesConsole === true ? nodes.find(({ running }) => running)?.client : undefined;
+  const page = address === undefined ? null : `${cluster.tls === null ? "http" : "https"}://${address}/`;
   if (options.json) {
-    sayJson(context, { directory, nodes });
+    sayJson(context, { directory, nodes, console: page });
     return;
   }
   const heads = ["name", "pid", "client", "peer", "running"];
   const rows = nodes.map((node) => [node.name, node.pid, node.client, node.peer, node.running]);
   await sayTable(context, heads, rows);
   const steps = nextSteps(context, directory, nodes, options.detach);
-  if (cluster.servesEtcd && steps.length > 0) say(context, `\n${etcdctlLine(nodes, cluster.tls !== null)}`);
+  const hints = [
+    ...(page === null ? [] : [`In a browser: ${page}`]),
+    ...(cluster.servesEtcd && steps.length > 0 ? [etcdctlLine(nodes, cluster.tls !== null)] : []),
+  ];
+  if (hints.length > 0) say(context, `\n${hints.join("\n")}`);
   for (const line of steps) say(context, line);
 }
 
