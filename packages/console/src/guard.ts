@@ -1,7 +1,7 @@
 // These checks keep other sites away from the console, which trusts its visitor's network access and certificate.
 import type { IncomingMessage } from "node:http";
 import type { Service } from "@raftkv/node";
-import { hostOf, isLoopback, isOwnHost } from "@raftkv/node/console";
+import { UNKNOWN_HOST, hostOf, isLoopback, isOwnHost } from "@raftkv/node/console";
 import { Refusal } from "./replies.js";
 
 /** The default depends on whether users are on, which can change while the node runs. */
@@ -10,11 +10,7 @@ export function modeOf({ auth, options }: Service): "off" | "read-only" | "on" {
 }
 
 export function checkHost(request: IncomingMessage, options: Service["options"]): void {
-  if (isOwnHost(request, options)) return;
-  throw new Refusal(
-    "UNKNOWN_HOST",
-    "this node does not know the name in the address: use its IP address, or add the name to --console-hosts",
-  );
+  if (!isOwnHost(request, options)) throw new Refusal("UNKNOWN_HOST", UNKNOWN_HOST);
 }
 
 /**

@@ -15,6 +15,16 @@ const LOOPBACK_ONLY = [
   "--disable-sync",
 ];
 
+/** This list replaces the list of playwright-core, so it repeats the entries that the tests need. */
+const DISABLED_FEATURES = [
+  // These would contact other machines.
+  "AimEnabled,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PreconnectToSearch",
+  // These would change how a page is loaded.
+  "AvoidUnnecessaryBeforeUnloadCheckSync,HttpsFirstBalancedModeAutoEnable,HttpsUpgrades,PaintHolding",
+  // These start processes that nothing uses, which take a third of the time to open a page.
+  "SpareRendererForSitePerProcess,WebUIOmniboxAimPopup,WebUIOmniboxPopup",
+];
+
 /** Returns the path of Chromium, or null if it is not on the PATH. */
 export function findChromium(): string | null {
   const folders = (process.env["PATH"] ?? "").split(delimiter);
@@ -29,5 +39,6 @@ export async function launchChromium(): Promise<Browser> {
   const executablePath = findChromium();
   if (executablePath === null) throw new Error("chromium is not installed");
   const { chromium } = await import("playwright-core");
-  return chromium.launch({ executablePath, args: LOOPBACK_ONLY, timeout: PATIENCE_MS });
+  const args = [...LOOPBACK_ONLY, `--disable-features=${DISABLED_FEATURES.join(",")}`];
+  return chromium.launch({ executablePath, args, timeout: PATIENCE_MS });
 }

@@ -45,6 +45,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
+  readonly #mayBeBrowser: boolean;
   /** The non-gRPC requests, each mapped to its gateway call if it has one. */
   readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
   /** The memory that the calls retain for undispatched requests and long headers. */
@@ -55,6 +56,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     super(socket, options.shared, options.host);
     const { limits } = options.shared;
     this.#options = options;
+    this.#mayBeBrowser = options.host.mayWantPages(socket);
     this.#http2 = new Http2Connection(socket, limits.http2, options.shared.streams, this);
     this.streams = this.#http2.streams;
     this.longMessages = new LongMessages(limits.longMessagesBytes);
@@ -138,6 +140,9 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       return this.#refuse(stream, TOO_MANY_CALLS);
     const type = headerValue(head.fields, "content-type") ?? "";
     if (head.method !== "POST" || (type !== "application/grpc" && !GRPC.test(type)))
+      return this.#notGrpc(stream, head);
+    // A web page can build a gRPC request too (C16). The node's routes refuse it.
+    if (this.#mayBeBrowser && headerValue(head.fields, "sec-fetch-site") !== null)
       return this.#notGrpc(stream, head);
     const { refusal, routes } = this.#options;
     if (refusal !== null) return this.#refuse(stream, refusal);

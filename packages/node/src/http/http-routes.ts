@@ -13,6 +13,7 @@ import { codeOf, forAnybody, nodeStatus } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
 import type { Service } from "../service/service.js";
 import { VERSION } from "../base/version.js";
+import { guardAgainstPages } from "./browsers.js";
 import { setHistoryLimit } from "./history-route.js";
 
 const READY_MS = 1_000;
@@ -55,6 +56,11 @@ async function answer(
   const url = targetOf(request);
   if (url === null) {
     json(response, 400, { error: `${request.url} is not a valid request target` });
+    return;
+  }
+  const denial = guardAgainstPages(request, response, url, options.options);
+  if (denial !== null) {
+    json(response, 403, denial);
     return;
   }
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];
@@ -106,13 +112,13 @@ async function answer(
       await status(options, enqueue, request, response, url.searchParams);
       return;
     case "/v1/admin/checkpoint":
-      await checkpoint(options, request, response);
+      await checkpoint(options, response);
       return;
     case "/v1/admin/history":
       await history(options, request, response, url.searchParams.get("keep") ?? "");
       return;
     case "/v1/admin/resume-expiry":
-      resumeExpiry(options, request, response);
+      resumeExpiry(options, response);
       return;
     case "/v1/snapshot":
       await snapshot(options, request, response, url);
@@ -174,12 +180,7 @@ async function status(
 }
 
 /** Concurrent requests are served in sequence. Each checkpoint covers all entries applied when it starts. */
-async function checkpoint(
-  options: HttpRoutesOptions,
-  request: IncomingMessage,
-  response: ServerResponse,
-): Promise<void> {
-  if (rejectsBrowser(request, response)) return;
+async function checkpoint(options: HttpRoutesOptions, response: ServerResponse): Promise<void> {
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
   if (index === null)
@@ -194,7 +195,6 @@ async function history(
   response: ServerResponse,
   keep: string,
 ): Promise<void> {
-  if (rejectsBrowser(request, response)) return;
   const monitor = options.serving()?.group.history;
   let reason = failureOf(options)?.reason ?? (await unreadyReason(options));
   if (reason === null && monitor?.status && request.method === "POST") {
@@ -210,8 +210,7 @@ async function history(
 }
 
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */
-function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, response: ServerResponse): void {
-  if (rejectsBrowser(request, response)) return;
+function resumeExpiry(options: HttpRoutesOptions, response: ServerResponse): void {
   const group = options.serving()?.group;
   if (group?.leads !== true || !group.hasData || !group.time.isSettled) {
     json(response, 503, { error: "this node does not lead" });
@@ -219,13 +218,6 @@ function resumeExpiry(options: HttpRoutesOptions, request: IncomingMessage, resp
   }
   group.time.resume();
   json(response, 200, { expiryHeld: group.time.isHeld });
-}
-
-/** Rejects cross-site requests from web pages, which browsers mark with an `origin` header. */
-function rejectsBrowser(request: IncomingMessage, response: ServerResponse): boolean {
-  if (request.headers.origin === undefined) return false;
-  json(response, 403, { error: "requests from web pages are not served" });
-  return true;
 }
 
 /** Streams a snapshot. It includes every write acknowledged before the request, unless `consistency=serializable`. */
@@ -236,7 +228,6 @@ async function snapshot(
   url: URL,
 ): Promise<void> {
   const linearizable = url.searchParams.get("consistency") !== "serializable";
-  if (rejectsBrowser(request, response)) return;
   const failed = failureOf(options)?.reason ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
   const snapshots = options.snapshots();

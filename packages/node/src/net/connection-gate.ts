@@ -59,6 +59,9 @@ const GOAWAY_RETRY_ALL = Buffer.from("000000040000000000000008070000000000000000
 /** The limit on pipelined requests per connection. Most clients do not pipeline at all. */
 const PIPELINED_MAX = 16;
 
+/** Node.js ignores the headers after this many, so a web page could hide its browser's `Origin` behind them (C16). */
+const HEADERS_MAX = 1_000;
+
 const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" } as const;
 
 /**
@@ -137,7 +140,8 @@ export class ConnectionGate {
       response.end(`${refusal}\n`);
       return;
     }
-    if (this.#entrance?.handler.isCall(request) === true) this.#call(this.#entrance, request, response);
+    if (request.rawHeaders.length >= 2 * HEADERS_MAX) response.writeHead(431).end();
+    else if (this.#entrance?.handler.isCall(request) === true) this.#call(this.#entrance, request, response);
     else this.page(request, response);
   }
 

@@ -13,12 +13,18 @@ export class IncomingMessage {
   readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
+  readonly rawHeaders: readonly string[] = [];
 
   constructor(socket: Socket, head: Buffer) {
     const [first = "", ...lines] = head.toString("latin1").trim().split("\r\n");
     this.socket = socket;
     [this.method = "", this.url = ""] = first.split(" ");
     this.headers = Object.fromEntries(lines.map((line) => line.split(": ") as [string, string]));
+  }
+
+  /** A simulated request has no body to discard. */
+  resume(): this {
+    return this;
   }
 }
 

@@ -1,0 +1,227 @@
+import type { Client } from "@raftkv/client";
+import { consoleProtocol } from "@raftkv/console";
+import { etcdApi } from "@raftkv/etcd";
+import { until } from "@raftkv/kit";
+import type { LocalNodes } from "@raftkv/kit/cluster";
+import { freePorts } from "@raftkv/node";
+import type { Protocol } from "@raftkv/node";
+import { CLIENT_PATH } from "@raftkv/protocol";
+import { expect } from "chai";
+import { describeInBrowser, newPage, openPage, startConsole, urlOf } from "./support/browser.js";
+import type { Page } from "./support/browser.js";
+import { callIn, callInit, fetchIn, newKey } from "./support/calls.js";
+import { startWebServer } from "./support/web-server.js";
+
+const PAGES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
+const ROOT_ROUTES = ["/v1/snapshot", "/v1/status?hash=true", "/v1/admin/history"];
+const ROOT_POSTS = ["/v1/admin/checkpoint", "/v1/admin/history?keep=1h", "/v1/admin/resume-expiry"];
+const SECRET = { key: "secret", revision: 0, known: 0 };
+const GATEWAY_PUT = JSON.stringify({ key: btoa("planted"), value: btoa("value") });
+
+/** Loads a URL into a new element. Resolves with the event that follows, which is "load" or "error". */
+function embed(page: Page, tag: "img" | "script" | "iframe", src: string): Promise<string> {
+  return page.evaluate(`new Promise((resolve) => {
+    const done = ({ type }) => resolve(type);
+    const properties = { src: ${JSON.stringify(src)}, referrerPolicy: "no-referrer", onload: done, onerror: done };
+    document.body.append(Object.assign(document.createElement("${tag}"), properties));
+  })`);
+}
+
+/** Submits a form, whose plain-text encoding is chosen so that the body is this JSON object with one more field. */
+function submit(page: Page, action: string, json: string): Promise<unknown> {
+  return page.evaluate(`new Promise((onload) => {
+    const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
+    const target = String(Math.random());
+    const form = make("form", { action: ${JSON.stringify(action)}, method: "POST", enctype: "text/plain", target });
+    form.append(make("input", { name: ${JSON.stringify(`${json.slice(0, -1)},"x":"`)}, value: '"}' }));
+    const frame = make("iframe", { name: target });
+    document.body.append(frame, form);
+    frame.onload = () => onload();
+    form.submit();
+  })`);
+}
+
+function openSocket(page: Page, origin: string): Promise<string> {
+  return page.evaluate(`new Promise((resolve) => {
+    const socket = new WebSocket("${origin.replace("http", "ws")}${CLIENT_PATH}");
+    socket.onopen = socket.onerror = ({ type }) => resolve(type);
+  })`);
+}
+
+describeInBrowser("a web page that is not the console (C16)", () => {
+  let cluster: LocalNodes;
+  let client: Client;
+  let port: number;
+  let metricsPort: number;
+  let sitePort: number;
+  let revision: number;
+  /** The status with which the node has answered each request, even if the browser hid the answer from the page. */
+  const answered = new Map<string, number>();
+  const observer = (): Protocol => ({
+    handler: {
+      ownPage({ method, url }, response) {
+        response.once("close", () => answered.set(`${method} ${url}`, response.statusCode));
+        return false;
+      },
+    },
+  });
+
+  async function statusOf(request: string, send: () => Promise<unknown>): Promise<number> {
+    answered.delete(request);
+    await send();
+    return until(`the node has answered ${request}`, () => answered.get(request) ?? null);
+  }
+
+  async function pageAt(url: string): Promise<Page> {
+    const page = await newPage();
+    await page.goto(url);
+    return page;
+  }
+
+  async function expectNoChange(): Promise<void> {
+    expect(await client.get("planted")).to.equal(null);
+    expect((await cluster.status("n1")).revision).to.equal(revision);
+  }
+
+  before(async () => {
+    [metricsPort = 0] = await freePorts(1);
+    cluster = await startConsole({
+      settings: { consoleHosts: "node.test", listenMetrics: `127.0.0.1:${metricsPort}` },
+      parts: { protocols: [observer, etcdApi, consoleProtocol] },
+    });
+    port = cluster.option("n1").listenClient.port;
+    client = await cluster.connect();
+    sitePort = await startWebServer((_, response) =>
+      response.writeHead(200, { "content-type": "text/html" }).end("<!doctype html><body>Another site"),
+    );
+  });
+  beforeEach(async () => {
+    await client.delete("planted");
+    ({ revision } = await client.put("secret", "hidden"));
+  });
+
+  // The browser sends the Sec-Fetch headers to a loopback address, but not to a name over plain HTTP.
+  for (const host of ["127.0.0.1", "node.test"]) {
+    it(`differs from the console at ${host}, which reads and writes`, async () => {
+      const page = await openPage(`http://${host}:${port}/`);
+      expect((await fetchIn(page, "console/api/get", callInit(SECRET))).text).to.contain("hidden");
+      expect(await callIn(page, "put", newKey("planted"))).to.equal("200");
+      expect((await client.get("planted"))?.text()).to.equal("value");
+      for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
+      // Without Sec-Fetch-Site, the node cannot tell its own page's request from another site's image.
+      const status = host === "127.0.0.1" ? 200 : 403;
+      for (const path of ROOT_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(status);
+      expect(await embed(page, "img", "console/icon.svg")).to.equal("load");
+    });
+  }
+
+  for (const [site, host] of [
+    ["127.0.0.1", "127.0.0.1"],
+    ["other.test", "127.0.0.1"],
+    ["other.test", "node.test"],
+    // The name is in --console-hosts, but the port makes it another origin.
+    ["node.test", "node.test"],
+  ]) {
+    it(`on ${site} can neither read nor change a node at ${host}`, async () => {
+      const node = `http://${host}:${port}`;
+      const page = await pageAt(`http://${site}:${sitePort}/`);
+      const hidden = { status: 0, text: "" };
+      for (const path of ["/", "/console/page.js", ...PAGES]) {
+        expect(await fetchIn(page, node + path), path).to.deep.equal(hidden);
+        expect(await embed(page, "script", node + path), path).to.equal("error");
+      }
+      expect(await embed(page, "img", `${node}/console/icon.svg`)).to.equal("error");
+      for (const path of ROOT_ROUTES) {
+        const ways = [
+          () => fetchIn(page, node + path),
+          () => fetchIn(page, node + path, { mode: "no-cors", headers: { "user-agent": "curl/8" } }),
+          () => embed(page, "img", node + path),
+          () => embed(page, "script", node + path),
+        ];
+        for (const way of ways) expect(await statusOf(`GET ${path}`, way), String(way)).to.equal(403);
+      }
+      const put = JSON.stringify(newKey("planted"));
+      for (const path of ["/console/api/put", ...ROOT_POSTS]) {
+        expect(await fetchIn(page, node + path, callInit(put)), path).to.deep.equal(hidden);
+        const simple = () => fetchIn(page, node + path, { ...callInit(put), mode: "no-cors" });
+        expect(await statusOf(`POST ${path}`, simple), path).to.be.oneOf([400, 403]);
+      }
+      const form = () => submit(page, `${node}/console/api/put`, put);
+      expect(await statusOf("POST /console/api/put", form)).to.be.oneOf([400, 403]);
+      expect(await fetchIn(page, `${node}/console/api/get`, callInit(SECRET))).to.deep.equal(hidden);
+      await fetchIn(page, `${node}/v3/kv/put`, { method: "POST", body: GATEWAY_PUT, mode: "no-cors" });
+      await submit(page, `${node}/v3/kv/put`, GATEWAY_PUT);
+      expect(await openSocket(page, node)).to.equal("error");
+      const link = () => page.evaluate(`void (location.href = "${node}/v1/snapshot")`);
+      expect(await statusOf("GET /v1/snapshot", link)).to.equal(403);
+      await expectNoChange();
+    });
+  }
+
+  it("differs from a program, for which the gateway takes the same request", async () => {
+    const response = await fetch(urlOf(cluster, "v3/kv/put"), { method: "POST", body: GATEWAY_PUT });
+    expect(response.status, await response.text()).to.equal(200);
+    expect((await client.get("planted"))?.text()).to.equal("value");
+  });
+
+  it("cannot show the console or a route in a frame, but can link to them", async () => {
+    const page = await pageAt(`http://other.test:${sitePort}/`);
+    const urls = [urlOf(cluster), urlOf(cluster, "v1/status")];
+    for (const url of [...urls, page.url()]) await embed(page, "iframe", `${url}?framed`);
+    const shown = await Promise.all(
+      page
+        .mainFrame()
+        .childFrames()
+        .map((frame) => frame.evaluate("location.host")),
+    );
+    expect(shown).to.deep.equal(["chromewebdata", "chromewebdata", `other.test:${sitePort}`]);
+    for (const url of urls) {
+      await page.goto(`http://other.test:${sitePort}/`);
+      const followed = page.waitForResponse(url);
+      await page.evaluate(`void (location.href = "${url}")`);
+      expect((await followed).status(), url).to.equal(200);
+      await page.waitForURL(url);
+    }
+  });
+
+  it("under a rebound name can neither read nor change anything, whatever headers it sets", async () => {
+    // Once its name resolves to the node, a page has this origin. The refusal stands in for that page.
+    const origin = `http://rebound.test:${port}`;
+    const page = await pageAt(`${origin}/health`);
+    const disguises = [
+      {},
+      { "accept-language": "" },
+      { "accept-language": "*", "user-agent": "Deno/2", "accept-encoding": "br", "sec-fetch-mode": "cors" },
+      { range: "bytes=0-" },
+    ];
+    for (const headers of disguises) {
+      for (const path of ["/", "/console/page.js", ...PAGES, ...ROOT_ROUTES]) {
+        const { status, text } = await fetchIn(page, path, { headers });
+        expect(status, `${path} ${JSON.stringify(headers)}`).to.equal(403);
+        expect(text).to.contain("UNKNOWN_HOST").and.to.contain("--console-hosts");
+      }
+    }
+    expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
+    expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
+    for (const path of ["/v3/kv/put", ...ROOT_POSTS])
+      expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
+    expect(await openSocket(page, origin)).to.equal("error");
+    await expectNoChange();
+  });
+
+  it("under a rebound name cannot hide the browser's headers behind a thousand of its own", async () => {
+    const page = await pageAt(`http://rebound.test:${port}/health`);
+    const headers = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`h${at}`, "1"]));
+    expect((await fetchIn(page, "/v1/snapshot", { headers })).status).to.equal(431);
+    expect((await fetchIn(page, "/v3/kv/put", callInit(GATEWAY_PUT, headers))).status).to.equal(431);
+    await expectNoChange();
+  });
+
+  it("under a rebound name cannot read --listen-metrics, which a known name can", async () => {
+    const page = await newPage();
+    for (const [host, status] of Object.entries({ "rebound.test": 403, "node.test": 200 })) {
+      await page.goto(`http://${host}:${metricsPort}/health`);
+      expect((await fetchIn(page, "/metrics")).status, host).to.equal(status);
+    }
+  });
+});
