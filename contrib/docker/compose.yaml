@@ -28,6 +28,8 @@ x-settings: &settings
   RAFTKV_LISTEN_CLIENT: 0.0.0.0:7401
   RAFTKV_LISTEN_PEER: 0.0.0.0:7501
   RAFTKV_HISTORY_KEEP_MS: 1h
+  # The console at http://127.0.0.1:7401/ may change keys. Remove this line if you publish the ports beyond loopback.
+  RAFTKV_CONSOLE: "on"
 
 services:
   n1:

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { readmeBlocks, useInProject } from "../readme/readme.mjs";
 import { refuseBusyPorts } from "./fresh.mjs";
 import { Failure, inTemporaryFolder, step } from "./steps.mjs";
+import { checkConsole } from "./user/console.mjs";
 
 /** Runs three nodes on free ports while `use` runs, and passes their endpoints to it. */
 export async function withCluster(shell, command, use) {
@@ -18,9 +19,12 @@ export async function withCluster(shell, command, use) {
   }
 }
 
-/** Tries a put, a get after a killed node, and `raftkv lock` and `raftkv setup`, which find files by their paths. */
+/** Tries a put, a get after a killed node, and the console, `lock` and `setup`, which find files by their paths. */
 export function tryCommand(shell, command) {
-  return withCluster(shell, command, async () => {
+  return withCluster(shell, command, async ([endpoint]) => {
+    await checkConsole(endpoint).catch(({ message }) => {
+      throw new Failure(`the console at ${endpoint} does not work: ${message}`);
+    });
     await step([...command, "kv", "put", "greeting", "hello"], shell);
     await step([...command, "cluster", "kill", "n1"], shell);
     await step([...command, "kv", "get", "greeting"], { ...shell, expected: /^hello$/m });
@@ -41,5 +45,6 @@ export function runUserProgram(shell, name) {
 export async function tryProject(shell) {
   await refuseBusyPorts();
   await useInProject(readmeBlocks(), shell);
+  cpSync(new URL("user/console.mjs", import.meta.url), join(shell.cwd, "console.mjs"));
   await runUserProgram(shell, "entry-points.mjs");
 }

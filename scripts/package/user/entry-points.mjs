@@ -8,6 +8,7 @@ import { embedNode } from "raftkv/embed";
 import { durableStreams } from "raftkv/http";
 import { parseNodeOptions } from "raftkv/node";
 import { freePorts, startTestCluster } from "raftkv/testing";
+import { checkConsole } from "./console.mjs";
 
 const require = createRequire(import.meta.url);
 assert.equal(require("raftkv").connect, connect);
@@ -26,6 +27,7 @@ assert.equal((await streams.fetch(new Request("http://localhost/log", { method: 
 await streams.close();
 const { version } = await cluster.node(await cluster.leader()).status();
 assert.equal(version, require("raftkv/package.json").version);
+await checkConsole(cluster.endpoints[0]);
 await client.close();
 await cluster.close();
 
@@ -34,6 +36,7 @@ const dataDir = mkdtempSync("embedded-");
 const node = await embedNode({ name: "a", dataDir, members: { a: { peer, client: address } } });
 await node.ready({ timeoutMs: 45_000 });
 await (await node.client()).put("key", "value");
+await checkConsole(address);
 await node.close();
 rmSync(dataDir, { recursive: true });
 console.log("ok");
