@@ -253,6 +253,9 @@ importers:
 
   packages/console:
     dependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../client
       '@raftkv/fsm':
         specifier: workspace:*
         version: link:../fsm
@@ -266,9 +269,6 @@ importers:
         specifier: workspace:*
         version: link:../store
     devDependencies:
-      '@raftkv/client':
-        specifier: workspace:*
-        version: link:../client
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../etcd

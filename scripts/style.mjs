@@ -19,7 +19,7 @@ const MAY_IMPORT = {
   node: ["raft", "fsm", "store", "protocol"],
   etcd: ["protocol", "node", "fsm", "store"],
   http: ["client"],
-  console: ["protocol", "node", "fsm", "store"],
+  console: ["protocol", "node", "fsm", "store", "client"],
   cli: ["node", "etcd", "console", "client", "http"],
 };
 const OURS = /^(?:raft-ts|@raftkv\/.+)$/;

@@ -10,12 +10,14 @@ import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
 import type { Session } from "./parts/session.js";
 import { Text } from "./parts/text.js";
+import { Queues } from "./queues.js";
 import { Streams } from "./streams/streams.js";
 
 const VIEWS = [
   { name: "cluster", title: "Cluster", View: Cluster },
   { name: "keys", title: "Keys", View: Keys },
   { name: "streams", title: "Streams", View: Streams },
+  { name: "queues", title: "Queues", View: Queues },
   { name: "leases", title: "Leases", View: Leases },
   { name: "members", title: "Members", View: Members },
 ];

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Command, CommandResult, Rights } from "@raftkv/fsm";
+import type { Rights } from "@raftkv/fsm";
 import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
 import { refusalOf } from "@raftkv/node/console";
 import { REPLY_ERROR } from "@raftkv/protocol";
-import type { Reply, WireRequest } from "@raftkv/protocol";
+import type { Compare, Reply, TxnOp, WireRequest } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
 
 /** The page sends its login in a header, not in a cookie, so the browser never adds it to another site's request. */
@@ -79,11 +79,14 @@ export class Visitor {
     });
   }
 
-  write(command: Command): Promise<CommandResult> {
+  /** Every change that the page makes depends on what its user has seen. Resolves with false if `compare` fails. */
+  commit(compare: Compare, operations: readonly TxnOp[]): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      this.connection.write(command, 0, {
-        done: (result) =>
-          result.kind === "refused" ? reject(Refusal.of(refusalOf(result))) : resolve(result),
+      this.connection.write({ kind: "txn", compares: [compare], then: operations, else: [] }, 0, {
+        done(result) {
+          if (result.kind === "refused") reject(Refusal.of(refusalOf(result)));
+          else resolve(result.kind === "txn" && result.succeeded);
+        },
         refused: (refusal) => reject(Refusal.of(refusal)),
       });
     });

@@ -8,8 +8,9 @@ export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
 
 const TICKET = "raftkv-ticket";
 const TIMEOUT_MS = 30_000;
-/** A call that was slow is repeated less often, so that a page does not add to the load of a struggling node. */
-const SLOW = { factor: 4, pauseMsMax: 3_000 };
+/** A slow call is repeated less often, so that a page adds little to the load of its node. */
+const PLAIN = { factor: 4, pauseMsMax: 3_000 };
+const COSTLY = { factor: 50, pauseMsMax: 60_000 };
 
 export class CallError extends Error {
   readonly code: string;
@@ -64,12 +65,13 @@ export interface Loaded<Data> {
 
 /**
  * Runs `load` whenever `identity` changes, and again every `everyMs` while the page is visible. `load` gets its own
- * previous result. An `everyMs` of 0 loads only once.
+ * previous result. An `everyMs` of 0 loads only once. `isCostly` says that a slow call is slow because the node works.
  */
 export function useLoad<Data>(
   identity: unknown,
   load: (signal: AbortSignal, previous: Data | undefined) => Promise<Data>,
   everyMs = 0,
+  isCostly = false,
 ): Loaded<Data> {
   const id = JSON.stringify(identity);
   const [round, setRound] = useState(0);
@@ -97,7 +99,8 @@ export function useLoad<Data>(
           if (signal.aborted) return;
           setState({ id, data, error });
           if (everyMs === 0) return;
-          await pause(everyMs + Math.min(SLOW.factor * (performance.now() - beganMs), SLOW.pauseMsMax));
+          const { factor, pauseMsMax } = isCostly && error === null ? COSTLY : PLAIN;
+          await pause(everyMs + Math.min(factor * (performance.now() - beganMs), pauseMsMax));
         } while (!signal.aborted);
       }),
     [id, round, everyMs],
@@ -108,9 +111,9 @@ export function useLoad<Data>(
 export function useCall<Of extends Name>(
   name: Of,
   given: Arguments<Of>,
-  { everyMs = 0, timeoutMs = TIMEOUT_MS } = {},
+  { everyMs = 0, isCostly = false, timeoutMs = TIMEOUT_MS } = {},
 ): Loaded<Result<Of>> {
-  return useLoad([name, given], (signal) => call(name, given, signal, timeoutMs), everyMs);
+  return useLoad([name, given], (signal) => call(name, given, signal, timeoutMs), everyMs, isCostly);
 }
 
 /** Starts the work of an effect, and returns the function that aborts it. */

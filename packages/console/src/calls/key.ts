@@ -96,8 +96,7 @@ function isAt(key: Uint8Array, modRevision: number): Compare {
 }
 
 async function commit(visitor: Visitor, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
-  const result = await visitor.write({ kind: "txn", compares: [compare], then: [op], else: [] });
-  return { isDone: result.kind === "txn" && result.succeeded };
+  return { isDone: await visitor.commit(compare, [op]) };
 }
 
 function versionAt({ store }: View, key: Uint8Array, revision: number): KeyValue | null {

@@ -1,0 +1,169 @@
+// These calls read the stored layout of the client's work queues (docs/reference/queues.md).
+import { randomBytes } from "node:crypto";
+import {
+  Layout,
+  QUEUES_PREFIX,
+  decodeJob,
+  dueText,
+  encodeJob,
+  endOf,
+  entryName,
+  nameOf,
+} from "@raftkv/client/queue-layout";
+import { prefixRange, singleKey } from "@raftkv/protocol";
+import type { KeyRange, TxnOp } from "@raftkv/protocol";
+import { byteString, defineCall } from "../call.js";
+import { Refusal } from "../replies.js";
+import { Scan } from "../scan.js";
+import type { View } from "../visitor.js";
+
+const PAGE = 25;
+/** A count stops here, so that a long queue costs the node no more than a short one. */
+const COUNT_MAX = 10_000;
+const PAGE_BYTES = 1024 * 1024;
+const PREVIEW_BYTES = 200;
+const QUEUE_KEY = /^queues\/([^/]+)\/v1\//;
+
+const queues = defineCall({
+  kind: "read",
+  takes: { from: "place" },
+  run: (visitor, { from }) =>
+    visitor.read("login", async (view) => {
+      const scan = new Scan(view, { prefix: Buffer.from(QUEUES_PREFIX), from, batch: 16 });
+      const names: string[] = [];
+      for await (const entries of scan.batches()) {
+        const [root, name] = entries.flatMap(({ key }) => QUEUE_KEY.exec(byteString(key)) ?? []);
+        if (root === undefined || name === undefined) continue;
+        if (names.length === PAGE) return { names, next: root };
+        names.push(name);
+        scan.moveTo(prefixRange(Buffer.from(root, "latin1")).end);
+      }
+      return { names, next: scan.cursor };
+    }),
+});
+
+/** Counts the jobs in each state. `isCut` names the counts that have stopped at the limit. */
+const queueCounts = defineCall({
+  kind: "read",
+  takes: { name: "key" },
+  run(visitor, { name }) {
+    const layout = new Layout(name.toString());
+    return visitor.read(rangeOf(layout.claim, endOf(layout.due)), async (view) => {
+      const held = view.store.hold(view.store.revision);
+      const count = async (start: string, end: string) => {
+        const query = {
+          range: rangeOf(start, end),
+          keysOnly: true,
+          limit: COUNT_MAX,
+          isWanted: view.isWanted,
+        };
+        const { entries, more } = await held.rangeList(query);
+        return { count: entries.length, more };
+      };
+      try {
+        const now = dueText(Date.now() + 1);
+        const due = await count(layout.due, layout.due + now);
+        const later = await count(layout.due + now, endOf(layout.due));
+        const heldBack = await count(layout.delay, layout.delay + now);
+        const dead = await count(layout.dead, endOf(layout.dead));
+        const active = await activeEntries(held, layout);
+        const early = active.filter((entry) => entry >= now).length;
+        return {
+          waiting: { count: Math.max(0, due.count - heldBack.count - active.length + early), more: due.more },
+          delayed: { count: later.count + heldBack.count - early, more: later.more || heldBack.more },
+          active: { count: active.length, more: false },
+          dead,
+        };
+      } finally {
+        held.release();
+      }
+    });
+  },
+});
+
+const deadJobs = defineCall({
+  kind: "read",
+  takes: { name: "key", from: "place" },
+  run(visitor, { from, name }) {
+    const layout = new Layout(name.toString());
+    const whole = rangeOf(layout.dead, endOf(layout.dead));
+    return visitor.read(whole, async ({ rights, store }) => {
+      const range = { start: Buffer.concat([whole.start, from]), end: whole.end };
+      const { entries, more } = await store.range({ range, limit: PAGE, maxBytes: PAGE_BYTES });
+      const jobs = entries.map(({ key, modRevision, value }) => {
+        const id = key.subarray(whole.start.length);
+        const { data, diedAtMs, error, failed } = decodeJob(value);
+        const payloadKey = Buffer.concat([Buffer.from(layout.payload), id]);
+        // Large data is stored in a key of its own.
+        const hasPayload = data.length === 0 && rights.readable.has(payloadKey);
+        const all = (hasPayload ? store.get(payloadKey)?.value : null) ?? data;
+        const preview = byteString(all.subarray(0, PREVIEW_BYTES));
+        const dataKey = byteString(hasPayload ? payloadKey : key);
+        return {
+          id: byteString(id),
+          modRevision,
+          failed,
+          error,
+          diedAtMs,
+          preview,
+          bytes: all.length,
+          dataKey,
+        };
+      });
+      return { jobs, mayRetry: rights.writable.covers(whole), next: more ? `${jobs.at(-1)?.id}\0` : null };
+    });
+  },
+});
+
+/** Gives a dead job all its attempts again, as `Queue.retry` does. Time 0 is due by every worker's clock. */
+const retryJob = defineCall({
+  kind: "write",
+  takes: { name: "key", id: "key" },
+  async run(visitor, given) {
+    const [layout, id] = [new Layout(given.name.toString()), given.id.toString()];
+    const [deadKey, jobKey] = [Buffer.from(layout.dead + id), Buffer.from(layout.job + id)];
+    const range = singleKey(deadKey);
+    const dead = await visitor.read(range, ({ store }) => store.get(deadKey));
+    if (dead === null) throw new Refusal("JOB_NOT_FOUND", "this job is not dead any more");
+    const entry = entryName(0, Date.now() * 1_000, randomBytes(8).toString("hex"));
+    const value = encodeJob({ ...decodeJob(dead.value), id, failed: 0, error: null, diedAtMs: null });
+    const put = (key: Buffer, bytes: Uint8Array): TxnOp => ({
+      kind: "put",
+      key,
+      value: bytes,
+      lease: 0,
+      wantPrevious: false,
+    });
+    const isDone = await visitor.commit({ range, target: "mod", relation: "=", operand: dead.modRevision }, [
+      { kind: "delete", range, wantPrevious: false },
+      put(jobKey, Buffer.from(entry)),
+      put(Buffer.from(layout.due + entry), value),
+    ]);
+    if (!isDone) throw new Refusal("JOB_NOT_FOUND", "somebody has retried or removed this job meanwhile");
+    return {};
+  },
+});
+
+/** Returns the names of the entries that a living worker has claimed and not yet ended. */
+async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout): Promise<string[]> {
+  const { entries } = await held.range({
+    range: rangeOf(layout.claim, endOf(layout.claim)),
+    maxBytes: PAGE_BYTES,
+  });
+  const versions = entries.flatMap(({ key, value }) => {
+    const shift = Buffer.from(key).toString().slice(layout.claim.length).split("/")[0];
+    return held.peek(Buffer.from(layout.claimer + shift)) === null ? [] : byteString(value).split("\n");
+  });
+  return [...new Set(versions)]
+    .filter(
+      (version) =>
+        version === `${nameOf(version)} ${held.peek(Buffer.from(layout.due + nameOf(version)))?.modRevision}`,
+    )
+    .map(nameOf);
+}
+
+function rangeOf(start: string, end: string): KeyRange {
+  return { start: Buffer.from(start), end: Buffer.from(end) };
+}
+
+export const QUEUE_CALLS = { queues, queueCounts, deadJobs, retryJob };

@@ -1,0 +1,122 @@
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { startConsole } from "./support/browser.js";
+import { codeOf, visit } from "./support/visit.js";
+
+const QUIET = { onError: () => undefined };
+
+function untilAborted(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => signal.addEventListener("abort", resolve));
+}
+
+describe("the console's calls for streams, queues and locks", () => {
+  it("pages backwards through a trimmed stream whose chunks have different sizes", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    const stream = client.stream("events");
+    let next = 0;
+    for (const length of [7, 1, 90, 1, 21])
+      await stream.append(Array.from({ length }, () => ({ body: String(next++), headers: { a: "b" } })));
+    await stream.trim(3);
+    const seen: string[] = [];
+    for (let before = 0; seen.length === 0 || before > 3;) {
+      const { records } = await call("records", { name: "events", before });
+      seen.push(...records.map(({ preview, seq }) => `${seq}=${preview}`));
+      before = records.at(-1)?.seq ?? 0;
+    }
+    expect(seen).to.deep.equal(Array.from({ length: 117 }, (_, at) => `${119 - at}=${119 - at}`));
+    expect(await call("record", { name: "events", seq: 50 })).to.deep.include({
+      body: "50",
+      headers: [["a", "b"]],
+    });
+    for (const seq of [2, 120])
+      expect(await codeOf(call("record", { name: "events", seq }))).to.equal("NOT_FOUND");
+  });
+
+  it("finds a stream's consumers, and reports the lag that the client reports", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    for (const name of ["events", "others"]) {
+      const stream = client.stream(name);
+      await stream.append([{ body: "0" }, { body: "1" }]);
+      const stop = new AbortController();
+      const consuming = stream
+        .consume(`${name}-position`, () => undefined, { signal: stop.signal })
+        .catch(() => undefined);
+      await until(
+        "the consumer has caught up",
+        async () => (await stream.lag(`${name}-position`))?.records === 0,
+      );
+      stop.abort();
+      await consuming;
+      for (const body of ["2", "3", "4"]) await stream.append([{ body }]);
+    }
+    const { stream } = await call("records", { name: "events", before: 0 });
+    const { keys } = await call("findConsumers", { stream: stream?.id ?? 0, prefix: "", from: "" });
+    expect(keys).to.deep.equal(["events-position"]);
+    const lag = await call("lag", { name: "events", key: "events-position" });
+    expect(lag)
+      .to.include({ records: 3 })
+      .and.deep.equal(await client.stream("events").lag("events-position"));
+  });
+
+  it("counts jobs as the client does, and retries a dead job so that a worker runs it with its data", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    const mail = client.queue("mail");
+    await Promise.all([
+      client.queue("mail2").add(0),
+      client.put("queues/stray", ""),
+      client.put("queues/a/b", ""),
+    ]);
+    const large = "x".repeat(5_000);
+    await mail.add(large, { id: "large", attempts: 1 });
+    const { id } = await mail.add("small", { attempts: 1 });
+    const failing = mail.work(() => Promise.reject(new Error("no route")), QUIET);
+    await until("both jobs are dead", async () => (await mail.counts()).dead === 2);
+    await failing.close();
+    for (const delayMs of [0, 0, 0, 0, 3_600_000]) await mail.add("slow", { delayMs });
+    const done: unknown[] = [];
+    mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
+    await until("a job is active", async () => (await mail.counts()).active === 1);
+    expect((await call("queues", { from: "" })).names).to.deep.equal(["mail", "mail2"]);
+    const counts = Object.entries(await call("queueCounts", { name: "mail" })).map(([state, { count }]) => [
+      state,
+      count,
+    ]);
+    expect(Object.fromEntries(counts))
+      .to.deep.equal({ waiting: 3, active: 1, delayed: 1, dead: 2 })
+      .and.deep.equal(await mail.counts());
+    expect((await call("locks", { from: 0 })).locks, "a worker is not a lock").to.deep.equal([]);
+    const { jobs } = await call("deadJobs", { name: "mail", from: "" });
+    expect(jobs.map((job) => [job.id, job.error, job.failed, job.bytes])).to.deep.equal([
+      [id, "no route", 1, 7],
+      ["large", "no route", 1, 5_002],
+    ]);
+    for (const job of jobs) await call("retryJob", { name: "mail", id: job.id });
+    expect(await codeOf(call("retryJob", { name: "mail", id }))).to.equal("JOB_NOT_FOUND");
+    mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
+    await until("both jobs are done", () => done.length === 2);
+    expect(done).to.have.members(["small", large]);
+  });
+
+  it("tells holders from waiters by their order of arrival, and pages through many locks", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    const [older, newer] = [await client.lease({ ttlSeconds: 600 }), await client.lease({ ttlSeconds: 600 })];
+    // These entries are named as etcd's clients name them, and the one with the newer lease comes first.
+    for (const lease of [newer, older])
+      await client.put(`vote/${lease.id.toString(16)}`, `host-${lease.id}`, { lease });
+    await client.put("vote/abc", "not an entry", { lease: older });
+    for (let at = 0; at < 30; at += 1) await client.lock(`lock-${at}`);
+    const first = await call("locks", { from: 0 });
+    const rest = await call("locks", { from: first.next ?? 0 });
+    expect(new Set([...first.locks, ...rest.locks].map(({ name }) => name)).size).to.equal(31);
+    expect(rest.next).to.equal(null);
+    const line = first.locks.find(({ name }) => name === "vote")?.line;
+    expect(line?.map(({ value }) => value)).to.deep.equal([`host-${newer.id}`, `host-${older.id}`]);
+    const { count, rows } = await call("leases", { from: newer.id });
+    expect([count, rows[0]?.lease, rows[0]?.keys.length]).to.deep.equal([32, newer.id, 1]);
+    expect(rows[0]?.remainingMs).to.be.within(1, 600_000);
+  });
+});

@@ -1,0 +1,203 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { temporaryDirectory, until } from "@raftkv/kit";
+import { RAFTKV, startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
+import type { Page } from "./support/browser.js";
+import { PASSWORD, addAnn } from "./support/visit.js";
+
+const MARKUP = `<img src=x onerror="alert('1')"><b>&amp;`;
+const HOSTILE = `${MARKUP} שלום\u202egpj\x1b`;
+const SHOWN = `${MARKUP} שלום\\u{202e}gpj\\x1b`;
+
+const press = (page: Page, name: string): Promise<void> =>
+  page.getByRole("button", { name, exact: true }).click();
+const see = (page: Page, text: string | RegExp): Promise<void> => page.getByText(text).first().waitFor();
+
+describeInBrowser("the console's views", () => {
+  it("lets two people edit one key, and neither loses a change", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    const text = async () => (await client.get("config"))?.text();
+    await client.put("config", "a=1\r\nb=1\r\n");
+    const [ann, bob] = [
+      await openPage(urlOf(cluster, "#/keys?key=config")),
+      await openPage(urlOf(cluster, "#/keys?key=config")),
+    ];
+    for (const page of [ann, bob]) await press(page, "Edit");
+    await ann.getByLabel("Value", { exact: true }).fill("a=2\nb=1\n");
+    await bob.getByLabel("Value", { exact: true }).fill("a=1\nb=2\n");
+    // Bob's page learns nothing until he has saved, so only the node's compare can protect Ann's change.
+    await bob.route("**/api/get", (route) => route.abort());
+    await press(ann, "Save");
+    await until("Ann's change is stored", async () => (await text()) === "a=2\r\nb=1\r\n");
+    await Promise.all([bob.waitForResponse("**/api/put"), press(bob, "Save")]);
+    await bob.unrouteAll();
+    await see(bob, "Somebody has changed this key");
+    expect(await text()).to.equal("a=2\r\nb=1\r\n");
+    expect(await bob.locator("ins").innerText()).to.contain("a=2");
+    await expectAccessible(bob);
+    // The draft also outlasts a look at another view.
+    await bob.getByRole("link", { name: "Leases" }).click();
+    await see(bob, "There are no leases");
+    await bob.goBack();
+    expect(await bob.getByRole("textbox", { name: "Value" }).inputValue()).to.equal("a=1\nb=2\n");
+    await bob.getByRole("textbox", { name: "Value" }).fill("a=2\nb=2\n");
+    await press(bob, "Go on with my text");
+    await press(bob, "Save");
+    await see(ann, "b=2");
+    expect(await text()).to.equal("a=2\r\nb=2\r\n");
+    await ann.getByRole("link", { name: "Version 1" }).click();
+    await press(ann, "Restore…");
+    await press(ann, "Restore");
+    await until("the first version is back", async () => (await text()) === "a=1\r\nb=1\r\n");
+  });
+
+  it("shows markup, right-to-left text and control characters as text in every view, with enough contrast", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    const lease = await client.lease({ ttlSeconds: 600 });
+    for (const value of [HOSTILE, `${HOSTILE}!`]) await client.put(`${HOSTILE}/${HOSTILE}`, value, { lease });
+    await client.stream(HOSTILE).append([{ body: HOSTILE, headers: { [MARKUP]: HOSTILE } }]);
+    await client.election(`e${HOSTILE}`).campaign(HOSTILE);
+    const queue = client.queue(MARKUP);
+    await queue.add(HOSTILE, { id: MARKUP, attempts: 1 });
+    queue.work(() => Promise.reject(new Error(HOSTILE)), { onError: () => undefined });
+    await until("the job is dead", async () => (await queue.counts()).dead === 1);
+    await Promise.all([client.auth.addUser(HOSTILE, null), client.auth.addRole(HOSTILE)]);
+    await client.auth.allow(HOSTILE, "read", { prefix: HOSTILE });
+    const page = await openPage(urlOf(cluster, "#/keys"));
+    const link = (name: string) => page.locator("main").getByRole("link", { name }).last().click();
+    const tab = (name: string) => page.locator("header").getByRole("link", { name }).click();
+    let looks = 0;
+    const expectText = async (times: number): Promise<void> => {
+      await until(
+        `the text is shown ${times} times`,
+        async () => (await page.locator("main").innerText()).split(SHOWN).length > times,
+      );
+      expect(await page.locator("main :is(img, b)").count()).to.equal(0);
+      expect(await page.locator("main").innerText()).to.not.match(/\u202e/);
+      await page.emulateMedia({ colorScheme: looks++ % 2 === 0 ? "light" : "dark" });
+      await expectAccessible(page);
+    };
+    await page
+      .getByRole("link", { name: `${SHOWN}/` })
+      .first()
+      .click();
+    await page.locator("td").getByRole("link", { name: SHOWN, exact: true }).click();
+    await link("Version 1");
+    await press(page, "Restore…");
+    await expectText(12);
+    await page.keyboard.press("Escape");
+    await tab("Streams");
+    await link(SHOWN);
+    await link("0");
+    await expectText(4);
+    await tab("Queues");
+    await link(MARKUP);
+    await expectText(1);
+    await tab("Leases");
+    await expectText(5);
+    await tab("Members");
+    await expectText(3);
+    await page.setViewportSize({ width: 360, height: 700 });
+    for (const view of ["Keys", "Streams", "Queues", "Leases", "Members"]) {
+      await tab(view);
+      await page.locator("td").first().waitFor();
+      expect(
+        await page.evaluate("document.documentElement.scrollWidth"),
+        `the width of ${view}`,
+      ).to.be.at.most(360);
+    }
+  });
+
+  it("shows a user only what the role allows", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    for (const key of ["motd", "public/a", "secret/a", "team/a"]) await client.put(key, `value of ${key}`);
+    await addAnn(client);
+    const page = await openPage(urlOf(cluster, "#/keys?key=motd"));
+    await page.getByLabel("User").fill("ann");
+    await page.getByLabel("Password").fill("wrong");
+    await press(page, "Log in");
+    await see(page, "LOGIN_FAILED");
+    await expectAccessible(page);
+    await page.getByLabel("Password").fill(PASSWORD);
+    await press(page, "Log in");
+    await see(page, "Version 1");
+    await see(page, "team/");
+    expect(await page.getByLabel("List of keys").locator("td a").allInnerTexts()).to.deep.equal([
+      "motd",
+      "public/",
+      "team/",
+    ]);
+    expect(await page.getByRole("button", { name: "Edit" }).count()).to.equal(0);
+    await page.goto(urlOf(cluster, "#/keys?key=team/a"));
+    await page.getByRole("button", { name: "Edit" }).waitFor();
+    await page.goto(urlOf(cluster, "#/keys?key=secret/a"));
+    await see(page, "PERMISSION_DENIED");
+    await page.goto(urlOf(cluster, "#/members"));
+    await see(page, "read and write the prefix team/");
+    expect(await page.locator("main").innerText()).to.not.contain("hidden-role");
+    await press(page, "Log out");
+    await page.getByLabel("Password").waitFor();
+    expect(await page.content()).to.not.contain("team/");
+  });
+
+  it("creates a key, exports a prefix that `raftkv import` reads, and deletes it after naming the count", async () => {
+    const [cluster, target] = [await startConsole(), await startCluster({ nodes: 1, processes: true })];
+    const client = await cluster.connect();
+    await client.put(Buffer.from("a/\xff", "latin1"), Uint8Array.of(0, 255));
+    await client.put("b", "outside");
+    const page = await openPage(urlOf(cluster, "#/keys?prefix=a/"));
+    await page.getByRole("link", { name: "New key" }).click();
+    await page.getByLabel("Key", { exact: true }).fill("a/größe");
+    await page.getByLabel("Value", { exact: true }).fill("\ufeff€");
+    await page.getByLabel("Time to live").fill("3600");
+    await press(page, "Create");
+    await see(page, "Version 1");
+    await press(page, "Export…");
+    const [file] = await Promise.all([
+      page.waitForEvent("download"),
+      page.locator("dialog").getByText("Download").click(),
+    ]);
+    const path = join(temporaryDirectory(), "export.jsonl");
+    await file.saveAs(path);
+    const { status, stderr } = spawnSync(process.execPath, [
+      RAFTKV,
+      "import",
+      path,
+      "--endpoints",
+      target.endpoint("n1"),
+    ]);
+    expect(status, String(stderr)).to.equal(0);
+    const copy = await target.connect();
+    const { entries } = await copy.getRange({ prefix: Buffer.alloc(0) });
+    expect(entries.map(({ value }) => Buffer.from(value).toString("hex"))).to.deep.equal([
+      "efbbbfe282ac",
+      "00ff",
+    ]);
+    expect(JSON.stringify(await copy.timeToLive("a/größe"))).to.match(/\d{4}/);
+    await press(page, "Delete all…");
+    await press(page, "Delete 2 keys");
+    await see(page, "There are no keys under this prefix");
+    expect(await client.count({ prefix: "" })).to.equal(1);
+  });
+
+  it("moves the leadership, and links to the other nodes when its own node dies", async () => {
+    const cluster = await startConsole({ nodes: 3 });
+    const next = (await cluster.leader()).name === "n2" ? "n3" : "n2";
+    const page = await openPage(urlOf(cluster, "#/members"));
+    await page.getByRole("row", { name: next }).getByRole("button").click();
+    await press(page, "Make leader");
+    await page.getByRole("row", { name: `${next} leader` }).waitFor();
+    expect((await cluster.leader()).name).to.equal(next);
+    await cluster.kill("n1");
+    await see(page, "The node that serves this page does not answer");
+    await expectAccessible(page);
+    const href = await page.getByRole("link", { name: next }).getAttribute("href");
+    expect(href).to.equal(urlOf(cluster, "#/members", next));
+    await (await openPage(href ?? "")).getByRole("row", { name: /n1.*down/ }).waitFor();
+  });
+});
