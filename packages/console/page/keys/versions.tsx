@@ -20,7 +20,7 @@ interface VersionsProps<Current> {
 export function Versions<Current extends { value: string; modRevision: number }>(
   props: VersionsProps<Current>,
 ) {
-  const { chosen, current, hrefOf, name, newest } = props;
+  const { chosen, hrefOf, name, newest } = props;
   const [from, setFrom] = useState<number | null>(null);
   // The list keeps its rows while a newer one loads, so that a busy key does not make it flicker.
   const loaded = useLoad<Result<"versions"> & { revision: number }>(
@@ -53,7 +53,6 @@ export function Versions<Current extends { value: string; modRevision: number }>
                     <tr key={modRevision} class={modRevision === chosen ? "chosen" : undefined}>
                       <td>
                         <a href={hrefOf(modRevision)}>Version {version}</a>
-                        {modRevision === current?.modRevision && <span class="muted"> now</span>}
                       </td>
                       <td class="mono cut muted">
                         <Text bytes={preview} of={bytes} />

@@ -135,9 +135,13 @@ export function Pager({
   );
 }
 
-/** A command to type in a shell. A click selects all of it. */
+/** A command to type in a shell. A click selects all of it, and a line never breaks inside a flag. */
 export function Command({ children }: { children: string }) {
-  return <code class="command">{children}</code>;
+  return (
+    <code class="command">
+      {children.split(/(--\S*)/).map((piece, at) => (at % 2 === 0 ? piece : <span>{piece}</span>))}
+    </code>
+  );
 }
 
 export interface Question {
