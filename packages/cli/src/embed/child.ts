@@ -1,5 +1,6 @@
 // This module runs in the node's process, and the rest of this folder in the service's.
 import { Socket } from "node:net";
+import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
 import { runNode } from "@raftkv/node";
 import type { NodeOptions } from "@raftkv/node";
@@ -16,5 +17,9 @@ export function runEmbedded(options: NodeOptions): Promise<never> {
   // A node that fails to start exits when its event loop is empty, so the channel must not keep the loop alive.
   channel.unref();
   const stop = new Promise<void>((resolve) => channel.once("close", () => resolve()));
-  return runNode(options, { protocols: [etcdApi] }, { stop, onListening: () => channel.write("\n") });
+  return runNode(
+    options,
+    { protocols: [etcdApi, consoleProtocol] },
+    { stop, onListening: () => channel.write("\n") },
+  );
 }

@@ -54,6 +54,16 @@ describe("embedNode (C14)", () => {
       expect((await failureOf(call())).code).to.equal("CLOSED");
   });
 
+  it("serves the console with the given settings", async () => {
+    const [a] = await planMembers(1);
+    const { node } = await embed({ ...a, settings: { console: "read-only", consoleHosts: "proxy.test" } });
+    await node.ready(PATIENTLY);
+    const headers = { "content-type": "application/json", origin: "http://proxy.test" };
+    const url = `http://${a.members[a.name]?.client}/console/api/session`;
+    const response = await fetch(url, { method: "POST", headers, body: "{}" });
+    expect(await response.json()).to.include({ state: "admitted", isReadOnly: true });
+  });
+
   it("does not wait for the other members, and hands leadership over when it is closed", async () => {
     const all = await planMembers(3);
     const first = await embed(all[0]);
