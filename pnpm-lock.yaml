@@ -78,6 +78,9 @@ importers:
       chai:
         specifier: ^6.3.0
         version: 6.3.0
+      diff:
+        specifier: ^10.0.1
+        version: 10.0.1
       express:
         specifier: ^5.3.0
         version: 5.3.0(supports-color@8.1.1)
@@ -105,12 +108,18 @@ importers:
       oxlint-tsgolint:
         specifier: ^7.0.2007
         version: 7.0.2007
+      preact:
+        specifier: ^11.3.0
+        version: 11.3.0
       rolldown:
         specifier: ^1.6.0
         version: 1.6.0
       typescript:
         specifier: ^7.0.2
         version: 7.0.2
+      uplot:
+        specifier: ^1.6.32
+        version: 1.6.32
       zod:
         specifier: ^4.6.7
         version: 4.6.7

@@ -1,6 +1,7 @@
 // Bundles the compiled command into a few CommonJS files, which packages/cli/bin loads (decision 0007).
 // It also bundles the console's page. The build runs this file in the root of the checkout.
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { basename, join, relative, resolve, sep } from "node:path";
 import { rolldown } from "rolldown";
 import { BUNDLE, PAGE, PAGE_SOURCES, pageFiles, setupFiles } from "./build.mjs";
@@ -137,7 +138,8 @@ async function bundlePage() {
   const { output } = await build.generate({ format: "esm", minify: true, comments: false });
   await build.close();
   const read = (path) => readFileSync(path, "utf8");
-  const styles = [join(PAGE_SOURCES, "../node_modules/uplot/dist/uPlot.min.css"), ...pageFiles()]
+  const plotStyles = createRequire(resolve(PAGE)).resolve("uplot/dist/uPlot.min.css");
+  const styles = [plotStyles, ...pageFiles()]
     .filter((path) => path.endsWith(".css"))
     // The shared rules come before those of the views, which may override them.
     .toSorted(

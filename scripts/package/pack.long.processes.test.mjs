@@ -34,6 +34,9 @@ describe("the package raftkv, laid out", () => {
       layOut(".", folder);
       const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
       expect(manifest).to.not.have.any.keys("scripts", "bundleDependencies");
+      expect(existsSync(join(folder, "packages/console/dist/page.json")), "the console's page").to.equal(
+        true,
+      );
       const libraries = Object.keys({ ...manifest.dependencies, ...manifest.optionalDependencies });
       const isFound = (file, specifier) =>
         specifier.startsWith(".")

@@ -84,6 +84,12 @@ describe("the root's package.json", () => {
     expect(JSON.stringify(root)).to.not.match(/"(?:workspace|link|catalog):/);
   });
 
+  it("has the libraries of the console's page, which an install from git bundles", () => {
+    const { devDependencies } = parts.find(({ manifest }) => manifest.name === "@raftkv/console").manifest;
+    const libraries = Object.entries(devDependencies).filter(([name]) => !/^@raftkv\/|^axe-core$/.test(name));
+    expect(asLines(Object.entries(root.devDependencies))).to.include.members(asLines(libraries));
+  });
+
   it("has the version and the engines of every part", () => {
     for (const { manifest } of parts)
       expect([manifest.version, manifest.engines], manifest.name).to.deep.equal([root.version, root.engines]);
