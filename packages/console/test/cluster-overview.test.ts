@@ -58,7 +58,7 @@ describe("the diagnosis of a cluster", () => {
     expect(diagnosisOf([up("n1"), up("n2"), { name: "n3", state: "older" }])).to.deep.equal({
       level: "good",
       text: "The cluster is healthy.",
-      detail: "n1 leads in term 2. 3 of 3 voters are up, and 1 may fail.",
+      detail: "n1 leads in term 2, and all 3 voters are up. The cluster can lose 1 of them.",
       findings: [],
     });
   });
@@ -122,6 +122,13 @@ describe("the diagnosis of a cluster", () => {
     const alone = diagnosisOf([up("n2", voting), down("n1"), down("n3")]);
     expect(alone.text).to.equal("The cluster has no majority.");
     expect(alone.findings[0]?.advice).to.contain("delete nothing");
+    expect(alone.findings.map(({ advice }) => advice).join()).not.to.contain("replace");
+  });
+
+  it("takes the lag from the leader, unless the member has never answered that leader", () => {
+    const members = [0, 7, 9_000].map((lag, at) => ({ name: NAMES[at], role: "voter", lag }));
+    const lags = membersOf([up("n1", {}, { members }), down("n2"), down("n3")]).map(({ lag }) => lag);
+    expect(lags).to.deep.equal([0, 7, null]);
   });
 
   it("blames this node's own clock if the others agree with each other", () => {

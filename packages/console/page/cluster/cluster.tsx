@@ -96,8 +96,7 @@ function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable
         </p>
         <progress max={100} value={percent} aria-label="The share of history" />
         <p class="muted">
-          {keepMs === 0 ? "Old versions are kept forever." : `Old versions are kept for ${duration(keepMs)}.`}{" "}
-          The size is measured once a minute.
+          {keepMs === 0 ? "Old versions are kept forever." : `Old versions are kept for ${duration(keepMs)}.`}
         </p>
       </div>
     </>

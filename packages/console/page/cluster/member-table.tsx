@@ -55,7 +55,7 @@ function Row({ member, state }: { member: Member; state: State }) {
         </td>
       ))}
       {member.figures === null && (
-        <td class="number muted no-figures" colSpan={FIGURES.length - cells.length}>
+        <td class="muted no-figures" colSpan={FIGURES.length - cells.length}>
           {NO_FIGURES[member.state]}
         </td>
       )}

@@ -48,7 +48,8 @@ export class Plot {
       axes: [
         {
           ...axis,
-          size: 26,
+          size: 28,
+          gap: 8,
           space: 72,
           incrs: [15, 30, 60, 120, 300],
           grid: { show: false },
@@ -56,7 +57,7 @@ export class Plot {
         },
         {
           ...axis,
-          size: 56,
+          size: 60,
           grid: { stroke: this.#colour("--line"), width: 1 },
           splits: (_, __, min, max) => (isLatency ? powersOfTen(min, max) : [0, max / 2, max]),
           filter: (_, splits) => splits,

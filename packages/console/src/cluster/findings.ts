@@ -59,11 +59,11 @@ export function diagnose(situation: Situation) {
     const reached = `${node} reaches ${up} of ${voters.length} voters, and a leader needs ${needed}.`;
     return verdict("bad", "The cluster has no majority.", `${reached} Writes and linearizable reads fail.`);
   }
-  const spare = up > needed ? `${up - needed} may fail` : "none may fail";
-  const count =
-    voters.length === 1 ? "It is the only voter." : `${up} of ${voters.length} voters are up, and ${spare}.`;
+  const count = `${up === voters.length ? "all" : `${up} of`} ${voters.length} voters are up`;
+  const spare =
+    up > needed ? `The cluster can lose ${up - needed} of them.` : "The next failure would stop the cluster.";
   const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
-  const detail = `${leader.name} leads in term ${term}. ${count}`;
+  const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${count}. ${spare}`}`;
   const [first, ...more] = findings;
   if (first === undefined) return verdict("good", "The cluster is healthy.", detail);
   if (leader.vitals?.status.diskFull === true)
@@ -81,7 +81,7 @@ function isUp({ state, vitals }: Member): boolean {
 
 function* ofMember(member: Member, situation: Situation): Generator<Finding> {
   const { error, lag, name, peer, role, state, vitals } = member;
-  const { isAuto, node, nowMs, writesPerSecond } = situation;
+  const { isAuto, members, node, nowMs, writesPerSecond } = situation;
   const finding = (
     level: Finding["level"],
     word: string,
@@ -98,6 +98,8 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
   const replace = isAuto
     ? "start it with an empty data directory"
     : `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
+  // Only a leader can replace a member, and without one, an emptied directory may hold the last copy of a write.
+  const hasLeader = members.some((other) => other.role === "leader");
   if (state === "down" || state === "cutOff") {
     const reason = error?.includes("ECONNREFUSED")
       ? `Nothing listens at its peer address, ${peer}`
@@ -124,7 +126,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
         "down",
         "is down",
         reason,
-        `Start it, or read its log if it is running or exits again. If its data is lost, ${replace}.`,
+        `Start it. If it is running or exits again, read its log.${hasLeader ? ` If its data is lost, ${replace}.` : ""}`,
       );
     return;
   }
@@ -198,7 +200,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
 
 function* ofCluster(members: readonly Member[]): Generator<Finding> {
   const statuses = members.flatMap(({ vitals }) => vitals?.status ?? []);
-  const leader = statuses.find(({ role }) => role === "leader");
+  const leader = members.find(({ role }) => role === "leader")?.vitals?.status;
   const finding = (level: Finding["level"], title: string, reason: string, advice: string): Finding => ({
     level,
     about: null,

@@ -27,7 +27,8 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
   // A deposed leader may not know of its successor yet, so only the newest term counts.
   const term = Math.max(...reports.map(({ status }) => status.term));
   const leader = reports.find(({ status }) => status.term === term && status.leader !== null)?.status.leader;
-  const roster = (reports.find(({ status }) => status.name === leader) ?? reports[0])?.members ?? [];
+  const leading = reports.find(({ status }) => status.name === leader);
+  const roster = (leading ?? reports[0])?.members ?? [];
   const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
   const medianMs = median(answers.map(({ clockAheadMs }) => clockAheadMs));
   const members = all.map((one): Member => {
@@ -36,6 +37,8 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
     const vitals = one.state === "answered" ? one.vitals : null;
     const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
     const role = info?.role ?? "unstarted";
+    // A new leader counts the whole log as missing until a member has answered it.
+    const leadersLag = info?.lag === leading?.status.lastIndex ? null : info?.lag;
     const isHeard = info?.alive === true || name === leader;
     return {
       name,
@@ -46,7 +49,7 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
       isVoter: role === "voter",
       state: one.state !== "unreachable" ? one.state : isHeard ? "cutOff" : "down",
       error: one.state === "unreachable" ? one.reason : null,
-      lag: info?.lag ?? (vitals && lastIndex - vitals.status.lastIndex),
+      lag: leadersLag ?? (vitals && lastIndex - vitals.status.lastIndex),
       clockAheadMs: one.state === "answered" ? one.clockAheadMs - medianMs : null,
       vitals,
     };

@@ -76,6 +76,17 @@ describe("the members' vitals", () => {
       expect(states(await ask(cluster, "n1"))).to.deep.equal({ n1: "answered", n2: "late", n3: "answered" });
     }));
 
+  it("have the store's size of the last seconds, although it is otherwise measured once a minute", () =>
+    simulate({ nodes: 1, settings: { checkpointEntries: 10 } }, async (cluster) => {
+      const storeBytes = async () => answered(await ask(cluster, "n1"))[0]?.vitals.status.history?.storeBytes;
+      await pause(21_000);
+      await putMany(cluster, 100, 1_000);
+      await pause(1_000);
+      const before = await storeBytes();
+      await pause(1_000);
+      expect(await storeBytes()).to.be.above(before ?? Infinity);
+    }));
+
   it("are not asked of an older version (F10)", () =>
     simulate({ nodes: 3, partsOf: { n2: { logFormat: 6 } } }, async (cluster) => {
       await pause(2_000);

@@ -7,6 +7,7 @@ import { isStoreGone } from "./store-gone.js";
 
 const FIRST_MEASUREMENT_MS = 10_000;
 const MEASUREMENT_MS = 60_000;
+const WATCHED_MEASUREMENT_MS = 10_000;
 const BRIEFLY_MS = 2_000;
 const WARNING_MS = 3_600_000;
 /** Less history than this is not worth an operator's attention, however small the rest of the store is. */
@@ -43,6 +44,7 @@ export class HistoryMonitor {
   #measured = "";
   #measuring: Promise<void> | null = null;
   #measureAtMs = performance.now() + FIRST_MEASUREMENT_MS;
+  #measuredAtMs = performance.now();
   #warnAtMs = 0;
 
   constructor(options: HistoryMonitorOptions) {
@@ -71,8 +73,14 @@ export class HistoryMonitor {
 
   tick(nowMs: number): void {
     if (nowMs < this.#measureAtMs) return;
+    this.#measuredAtMs = nowMs;
     this.#measureAtMs = nowMs + MEASUREMENT_MS;
     void this.#measureOnce();
+  }
+
+  /** Brings the next measurement forward, because somebody is watching the sizes. */
+  hurry(): void {
+    this.#measureAtMs = Math.min(this.#measureAtMs, this.#measuredAtMs + WATCHED_MEASUREMENT_MS);
   }
 
   /** Brings `status` up to date, unless the node is too busy to do so before a client would give up. */

@@ -86,7 +86,7 @@ export class ReadPath {
   readonly #options: ReadPathOptions;
   readonly #scheduler: ReadScheduler<Reader>;
   #smallReads = 0;
-  #largeReads = 0;
+  #serializableReads = 0;
 
   constructor(options: ReadPathOptions) {
     this.#options = options;
@@ -103,19 +103,19 @@ export class ReadPath {
     return this.#scheduler.waiting;
   }
 
-  /** The number of reads that have arrived since the node started. */
+  /** The number of reads since the node started, except linearizable ones that no leader confirmed. */
   get reads(): number {
-    return this.#smallReads + this.#largeReads;
+    return this.#options.timings.read.count + this.#serializableReads;
   }
 
   serve(read: PathRead, reader: Reader, beganMs: number, expiresAtMs: number): void {
-    if (read.isLarge) this.#largeReads += 1;
-    else this.#smallReads += 1;
+    if (!read.isLarge) this.#smallReads += 1;
     const group = this.#options.serving()?.group;
     const attempt = new Attempt(this.#options, this.#proceed, read, reader, beganMs, expiresAtMs);
     if (group === undefined || !group.hasData) attempt.refused();
     else if (read.linearizable) group.read(attempt);
     else {
+      this.#serializableReads += 1;
       group.willRead();
       this.#proceed(attempt);
     }

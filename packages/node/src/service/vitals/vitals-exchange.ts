@@ -122,6 +122,7 @@ export class VitalsExchange {
 
   async #report(seconds: number): Promise<Report> {
     const { activity, clientCertificateEndMs, group, peers, serving, space, status, whyNot } = this.#options;
+    group()?.history.hurry();
     return {
       status: await status(false),
       whyNotServing: serving() === null ? whyNot() : null,
