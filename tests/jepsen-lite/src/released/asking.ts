@@ -16,6 +16,26 @@ export async function statusOf(endpoint: string, query = ""): Promise<NodeStatus
   return (await response.json()) as NodeStatus;
 }
 
+/** Makes one of the console's calls, and returns its result or its refusal. */
+export async function askConsole<Result>(
+  endpoint: string,
+  name: string,
+  given: object,
+  ticket?: string | null,
+) {
+  const response = await fetch(`http://${endpoint}/console/api/${name}`, {
+    method: "POST",
+    headers: {
+      "content-type": "application/json",
+      connection: "close",
+      ...(ticket ? { "raftkv-ticket": ticket } : {}),
+    },
+    body: JSON.stringify(given),
+    signal: AbortSignal.timeout(PATIENCE_MS),
+  });
+  return (await response.json()) as Result;
+}
+
 /** Returns the error code that a request fails with. */
 export function codeOf(request: Promise<unknown>): Promise<unknown> {
   return request.then(

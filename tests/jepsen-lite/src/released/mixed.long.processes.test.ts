@@ -93,6 +93,7 @@ for (const release of RELEASES) {
         await cluster.expectServing(old);
         await cluster.lead("n3");
         await cluster.expectServing(old);
+        await cluster.expectConsole("n1", ["answered", "answered", "older"]);
         await cluster.expectSameState();
         await cluster.kill("n3");
         // Both running nodes support the new format, but it must stay off because n3 could return without an upgrade.

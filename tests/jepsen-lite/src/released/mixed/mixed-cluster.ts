@@ -4,7 +4,7 @@ import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import type { NodeStatus } from "@raftkv/node";
 import { expect } from "chai";
-import { ROOT_LOGIN, statusOf } from "../asking.js";
+import { ROOT_LOGIN, askConsole, statusOf } from "../asking.js";
 import type { Build } from "../build.js";
 import { Load, connectWith } from "./load.js";
 import type { Workload } from "./load.js";
@@ -129,6 +129,23 @@ export class MixedCluster {
     });
     expect(new Set(all.map(({ hash }) => hash)), `hashes at revision ${revision}`).to.have.length(1);
     for (const { logFormat, name } of all) expect(logFormat, `the log format of ${name}`).to.equal(format);
+  }
+
+  /** Checks what a node's console says of each member, and that its questions make no member cut a connection. */
+  async expectConsole(name: string, states: readonly string[]): Promise<void> {
+    const { nodes } = this;
+    const cuts = () =>
+      Promise.all(
+        nodes.names.map((each) => metricOf(nodes.endpoint(each), "raftkv_peer_connections_cut_total")),
+      );
+    const before = await cuts();
+    const { ticket } = await askConsole<{ ticket?: string }>(nodes.endpoint(name), "login", ROOT_LOGIN);
+    await this.#reach(`the console of ${name} shows ${states.join(", ")}`, async () => {
+      type Shown = { members?: { state: string }[] };
+      const { members } = await askConsole<Shown>(nodes.endpoint(name), "cluster", { since: 0 }, ticket);
+      return members?.map(({ state }) => state).join() === states.join();
+    });
+    expect(await cuts(), "the peer connections that each member has cut").to.deep.equal(before);
   }
 
   /** Waits until every node has completed another periodic hash check. */
