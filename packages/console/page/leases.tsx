@@ -1,4 +1,4 @@
-import { useCall } from "./parts/calls.js";
+import { call, useCall, useLoad } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
 import { duration, number } from "./parts/format.js";
 import { Await, Command, Empty, Pager, Panel, Table } from "./parts/notices.js";
@@ -9,7 +9,8 @@ import { Text } from "./parts/text.js";
 const POLLING = { everyMs: 1_000 };
 
 export function Leases({ params }: { params: Params }) {
-  const locks = useCall("locks", { from: countIn(params["locks"]) }, POLLING);
+  const from = countIn(params["locks"]);
+  const locks = useLoad<Result<"locks">>(from, (signal) => firstLocks(from, signal), POLLING.everyMs, true);
   const leases = useCall("leases", { from: countIn(params["from"]) }, POLLING);
   const pager = (name: string, next: number | null) => (
     <Pager
@@ -90,6 +91,12 @@ export function Leases({ params }: { params: Params }) {
       </Panel>
     </div>
   );
+}
+
+/** One call looks at a bounded number of leased keys, none of which need belong to a lock. */
+async function firstLocks(from: number, signal: AbortSignal): Promise<Result<"locks">> {
+  const page = await call("locks", { from }, signal);
+  return page.locks.length > 0 || page.next === null ? page : firstLocks(page.next, signal);
 }
 
 /** A lock's entries have empty values, whereas a candidate's entry holds the value that it campaigns with. */

@@ -1,4 +1,5 @@
-import { call, useAction, useCall } from "./parts/calls.js";
+import { call, useAction, useCall, useLoad } from "./parts/calls.js";
+import type { Result } from "./parts/calls.js";
 import { counted, number, time } from "./parts/format.js";
 import { Await, Command, Empty, Facts, Pager, Panel, Problem, Table } from "./parts/notices.js";
 import { hrefOf } from "./parts/route.js";
@@ -15,7 +16,7 @@ export function Queues({ params: { from = "", name } }: { params: Params }) {
 }
 
 function QueueList({ from }: { from: string }) {
-  const loaded = useCall("queues", { from }, { ...POLLING, everyMs: 5_000 });
+  const loaded = useLoad<Result<"queues">>(from, (signal) => queuesFrom(from, signal), 5_000, true);
   const headings = Object.keys(STATES).map((state) => `${state}|number count`);
   return (
     <Panel title="Queues">
@@ -42,6 +43,12 @@ function QueueList({ from }: { from: string }) {
       </Await>
     </Panel>
   );
+}
+
+/** A call may run out of time among deleted keys before it has filled a page. */
+async function queuesFrom(from: string, signal: AbortSignal): Promise<Result<"queues">> {
+  const page = await call("queues", { from }, signal);
+  return page.names.length > 0 || page.next === null ? page : queuesFrom(page.next, signal);
 }
 
 function useCounts(name: string) {

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Protocol, Service } from "@raftkv/node";
 import { formatHostPort } from "@raftkv/node/console";
+import { CallBudget } from "./budget.js";
 import { argumentsOf } from "./call.js";
 import type { Call } from "./call.js";
 import { CALLS } from "./calls/calls.js";
@@ -18,11 +19,11 @@ export function consoleProtocol(service: Service): Protocol {
   const { advertiseClient, clientCertificates, witness } = service.options;
   const url = `${clientCertificates === null ? "http" : "https"}://${formatHostPort(advertiseClient)}/`;
   if (!witness) service.logger.info({ url }, `the console is at ${url}`);
-  const files = new PageFiles();
+  const [files, budget] = [new PageFiles(), new CallBudget()];
   const serve = async (request: IncomingMessage, response: ServerResponse, path: string): Promise<void> => {
     checkHost(request, service.options);
     if (path.startsWith(CALLS_FOLDER))
-      await serveCall(service, request, response, path.slice(CALLS_FOLDER.length));
+      await serveCall({ service, budget }, request, response, path.slice(CALLS_FOLDER.length));
     else
       await files.send(request.resume(), response, path === "/" ? "index.html" : path.slice(FOLDER.length));
   };
@@ -44,7 +45,7 @@ export function consoleProtocol(service: Service): Protocol {
 }
 
 async function serveCall(
-  service: Service,
+  { budget, service }: { readonly service: Service; readonly budget: CallBudget },
   request: IncomingMessage,
   response: ServerResponse,
   name: string,
@@ -57,6 +58,8 @@ async function serveCall(
   if (call.kind !== "open") visitor.admit();
   if (call.kind === "write" && modeOf(service) !== "on")
     throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
-  const given = await argumentsOf(call, request, service.limits);
-  sendJson(response, 200, await call.run(visitor, given));
+  budget.enter(visitor.isAdmitted ? "admitted" : "strangers", response);
+  const result = await call.run(visitor, await argumentsOf(call, request, service.limits));
+  if (call.kind === "read") budget.checkUnread();
+  sendJson(response, 200, result);
 }

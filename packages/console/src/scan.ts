@@ -7,6 +7,7 @@ import type { View } from "./visitor.js";
 
 /** One call scans for about this long, and then returns a cursor. No step of browsing depends on the number of keys. */
 const STEP_MS = 40;
+const STEP_BYTES = 2 * 1024 * 1024;
 const BATCH_BYTES = 1024 * 1024;
 
 export interface ScanOptions {
@@ -22,6 +23,8 @@ export interface ScanOptions {
 /** Walks through the keys under a prefix that the user may read, in order. It leaves out the records of streams. */
 export class Scan {
   readonly revision: number;
+  /** The size of the keys and values that have been read. */
+  bytes = 0;
   readonly #view: View;
   readonly #options: ScanOptions;
   readonly #end: Uint8Array | null;
@@ -45,7 +48,7 @@ export class Scan {
   }
 
   get isOverdue(): boolean {
-    return performance.now() > this.#endMs;
+    return performance.now() > this.#endMs || this.bytes > STEP_BYTES;
   }
 
   /** Continues at another key. Null ends the scan. */
@@ -64,13 +67,17 @@ export class Scan {
     const held = store.hold(this.revision);
     try {
       for (let range = this.#nextPart(); range !== null; range = this.isOverdue ? null : this.#nextPart()) {
-        const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted };
-        const { entries, more } = await held.range(query);
+        let steps = 0;
+        // A batch may have to pass any number of deleted keys. It always takes its first step, so the cursor moves on.
+        const goesOn = (): boolean => isWanted() && (steps++ === 0 || !this.isOverdue);
+        const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted: goesOn };
+        const { cancelledAt, entries, more } = await held.range(query);
         if (!isWanted()) return;
-        const last = more ? entries.at(-1)?.key : undefined;
-        const stream = last === undefined ? null : streamOf(last);
-        this.#at =
-          last === undefined ? range.end : (stream === null ? singleKey(last) : chunkRange(stream)).end;
+        const last = entries.at(-1)?.key;
+        const stream = more && last !== undefined ? streamOf(last) : null;
+        if (stream !== null) this.#at = chunkRange(stream).end;
+        else this.#at = cancelledAt ?? (more && last !== undefined ? singleKey(last) : range).end;
+        for (const { key, value } of entries) this.bytes += key.length + value.length;
         yield entries.filter(({ key }) => streamOf(key) === null);
       }
     } finally {

@@ -1,4 +1,5 @@
-import { Random, seed } from "@raftkv/kit";
+import { request } from "node:http";
+import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { addAnn, codeOf, visit } from "./support/visit.js";
@@ -56,6 +57,47 @@ describe("the console's calls for keys", () => {
       );
   });
 
+  it("reaches the keys behind many deleted ones, and pages large values without a gap", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    await Promise.all(Array.from({ length: 20_000 }, (_, at) => client.put(`a/${at}`, "")));
+    await client.delete({ prefix: "a/" });
+    const keys = Array.from({ length: 12 }, (_, at) => `b${at + 10}`);
+    await Promise.all(keys.map((key) => client.put(key, "x".repeat(500_000))));
+    expect(await browseAll(call, "")).to.deep.equal(keys);
+    const pages: string[][] = [];
+    for (let from: string | null = ""; from !== null;) {
+      const page = await call("exportPage", { prefix: "", from, revision: 0 });
+      pages.push(page.entries.map(({ key }) => key));
+      from = page.next as string | null;
+    }
+    expect(pages.flat()).to.deep.equal(keys);
+    expect(Math.max(...pages.map(({ length }) => length))).to.be.below(8);
+  });
+
+  it("keeps serving probes and users while strangers stall their calls (C7)", async () => {
+    const cluster = await startConsole();
+    await addAnn(await cluster.connect());
+    const call = await visit(cluster, { user: "ann" });
+    const headers = { "content-type": "application/json", "content-length": 100 };
+    let refused = 0;
+    for (let at = 0; at < 40; at += 1) {
+      const stalled = request(`http://${cluster.endpoint("n1")}/console/api/login`, {
+        method: "POST",
+        headers,
+        agent: false,
+      });
+      stalled
+        .on("response", ({ statusCode }) => (refused += Number(statusCode === 503)))
+        .on("error", () => undefined)
+        .write("{");
+      closeWithTest({ close: () => void stalled.destroy() });
+    }
+    await until("the calls beyond the strangers' share are refused", () => refused >= 8);
+    expect(await call("session", {})).to.include({ user: "ann" });
+    expect((await fetch(`http://${cluster.endpoint("n1")}/ready`)).status).to.equal(200);
+  });
+
   it("finds any part of a key in either case, and continues at the cursor", async () => {
     const cluster = await startConsole();
     const [client, call] = [await cluster.connect(), await visit(cluster)];
@@ -99,6 +141,8 @@ describe("the console's calls for keys", () => {
     const { revision } = await count();
     await client.put("a/3", "v");
     expect(await call("removePrefix", { prefix: "a/", revision })).to.deep.equal({ isDone: false });
+    const beyond = call("removePrefix", { prefix: "a/", revision: Number.MAX_SAFE_INTEGER });
+    expect(await codeOf(beyond), "a number that no replica could decode").to.equal("INVALID_ARGUMENT");
     const again = await count();
     expect(again.count).to.equal(3);
     expect(await call("removePrefix", { prefix: "a/", revision: again.revision })).to.deep.equal({

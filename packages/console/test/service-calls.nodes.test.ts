@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { PATIENT, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { codeOf, visit } from "./support/visit.js";
@@ -98,6 +98,18 @@ describe("the console's calls for streams, queues and locks", () => {
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
     await until("both jobs are done", () => done.length === 2);
     expect(done).to.have.members(["small", large]);
+  });
+
+  it("promotes a learner, and leaves a damaged job as it is", async () => {
+    const cluster = await startConsole({ settings: PATIENT });
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    await client.put("queues/q/v1/dead/1", "not a job");
+    expect(await codeOf(call("retryJob", { name: "q", id: "1" }))).to.equal("INVALID_VALUE");
+    const { listenPeer } = await cluster.prepareToJoin("n2");
+    await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, learner: true });
+    await cluster.start("n2");
+    await until("n2 is promoted", () => call("promote", { name: "n2" }));
+    expect((await call("members", {})).map(({ role }) => role)).to.deep.equal(["voter", "voter"]);
   });
 
   it("tells holders from waiters by their order of arrival, and pages through many locks", async () => {

@@ -154,6 +154,11 @@ export class StateMachine {
     return this.#state.leases.list(logTimeMs);
   }
 
+  /** Returns one page of the leases, from the id `from` on. */
+  leasesFrom(from: number, limit: number): LeaseStatus[] {
+    return this.#state.leases.idsFrom(from, limit).flatMap((id) => this.lease(id) ?? []);
+  }
+
   lease(id: number, logTimeMs: number = this.#state.logTimeMs): LeaseStatus | null {
     return this.#state.leases.status(id, logTimeMs);
   }

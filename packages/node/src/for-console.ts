@@ -2,3 +2,4 @@
 export { UNKNOWN_HOST, hostOf, isOwnHost } from "./net/own-host.js";
 export { refusalOf } from "./service/refusals.js";
 export { formatHostPort, isLoopback } from "./settings/host-port.js";
+export { commandLimits } from "./settings/limits.js";

@@ -19,6 +19,8 @@ interface Draft {
   readonly isHex: boolean | null;
 }
 
+export const RECREATED =
+  "The key is then created anew, without the lease or time to live that it may have had.";
 const NOTHING: Version = { value: "", modRevision: 0 };
 /** A draft outlasts a visit to another key or view. A new key's draft has the empty name, which no key can have. */
 const drafts = new Map<string, Draft>();
@@ -60,16 +62,26 @@ function valueOf(draft: Draft): string {
   return value;
 }
 
-function ValueField({ draft, setDraft }: { draft: Draft; setDraft: (draft: Draft) => void }) {
+function ValueField({
+  draft,
+  isBusy,
+  setDraft,
+}: {
+  draft: Draft;
+  isBusy: boolean;
+  setDraft: (draft: Draft) => void;
+}) {
   const { isHex, text } = contentOf(draft);
   const bytes = isHex ? fromHex(text) : valueOf(draft);
   const other = bytes === null ? null : isHex ? editableText(bytes) : toHex(bytes);
+  const toggled = { ...draft, isHex: !isHex, text: other };
   return (
     <>
       <label>
         {isHex ? "Value, in hex" : "Value"}
         <textarea
           rows={12}
+          readOnly={isBusy}
           value={text}
           spellcheck={false}
           onInput={(event) => setDraft({ ...draft, isHex, text: event.currentTarget.value })}
@@ -79,8 +91,8 @@ function ValueField({ draft, setDraft }: { draft: Draft; setDraft: (draft: Draft
         <input
           type="checkbox"
           checked={isHex}
-          disabled={other === null}
-          onChange={() => setDraft({ ...draft, isHex: !isHex, text: other })}
+          disabled={isBusy || other === null || valueOf(toggled) !== bytes}
+          onChange={() => setDraft(toggled)}
         />
         Edit as bytes
       </label>
@@ -115,7 +127,7 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
   );
   return (
     <form class="form" onSubmit={save}>
-      <ValueField draft={draft} setDraft={setDraft} />
+      <ValueField draft={draft} isBusy={isBusy} setDraft={setDraft} />
       <div class="bar">
         <button class="primary" disabled={isBusy || hasConflict}>
           Save
@@ -130,6 +142,7 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
             Somebody has {current === null ? "deleted" : "changed"} this key while you were editing it. Your
             text is not saved. Take over what you need from their change, and then go on.
           </p>
+          {current === null && <p>{RECREATED}</p>}
           <Difference from={draft.base.value} to={theirs.value} />
           <button type="button" onClick={() => setDraft({ ...contentOf(draft), base: theirs })}>
             Go on with my text
@@ -174,7 +187,7 @@ export function NewKey({ here, onChanged }: { here: Params; onChanged: () => voi
             autocapitalize="off"
           />
         </label>
-        <ValueField draft={draft} setDraft={setDraft} />
+        <ValueField draft={draft} isBusy={isBusy} setDraft={setDraft} />
         <label>
           Time to live, in seconds
           <input name="ttl" type="number" min="0.001" step="any" placeholder="None" />

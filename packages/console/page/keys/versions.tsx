@@ -5,6 +5,7 @@ import { size } from "../parts/format.js";
 import { Await, Confirm, Empty, Panel, Table } from "../parts/notices.js";
 import { Text, Value } from "../parts/text.js";
 import { Difference } from "./difference.js";
+import { RECREATED } from "./editor.js";
 
 interface VersionsProps<Current> {
   readonly name: string;
@@ -128,7 +129,7 @@ function Earlier<Current extends { value: string }>({
           act={() => onRestore(value, question.over)}
           onClose={() => ask(null)}
         >
-          <p>The value is written as a new version.</p>
+          <p>{question.over === null ? RECREATED : "The value is written as a new version."}</p>
           <Difference from={question.over?.value ?? ""} to={value} />
         </Confirm>
       )}

@@ -8,7 +8,7 @@ import { hrefOf } from "../parts/route.js";
 import { Text } from "../parts/text.js";
 
 /** A consumer may keep its position under any key, so the page has to search. It stops at these limits. */
-const LIMIT = { searchedUnasked: 20_000, consumers: 25 };
+const LIMIT = { searchedUnasked: 20_000, bytesUnasked: 16 * 1024 * 1024, consumers: 25 };
 
 export function Consumers({ id, name }: { name: string; id: number | null }) {
   const [prefix, setPrefix] = useState<string | null>(null);
@@ -22,10 +22,11 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
     reload,
   } = useLoad<boolean>([stream, prefix], async (signal) => {
     let found = { keys: [] as string[], searched: 0 };
+    let bytes = 0;
     for (let from: string | null = ""; stream !== null && from !== null;) {
       if (
         found.keys.length >= LIMIT.consumers ||
-        (prefix === null && found.searched >= LIMIT.searchedUnasked)
+        (prefix === null && (found.searched >= LIMIT.searchedUnasked || bytes >= LIMIT.bytesUnasked))
       )
         return false;
       const step: Result<"findConsumers"> = await call(
@@ -35,7 +36,7 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
       );
       found = { keys: [...found.keys, ...step.keys], searched: found.searched + step.searched };
       setFound(found);
-      from = step.next;
+      [from, bytes] = [step.next, bytes + step.bytes];
     }
     return true;
   });

@@ -1,18 +1,15 @@
 // Each of these calls takes one bounded step through the keys under a prefix, and returns where to continue.
 import { dueTimeOf } from "@raftkv/fsm";
-import { keyTimeToLiveRequest, prefixRange, shownLease } from "@raftkv/protocol";
-import type { KeyTimeToLiveReply } from "@raftkv/protocol";
-import type { KeyValue } from "@raftkv/store";
+import { prefixRange, shownLease } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Scan } from "../scan.js";
-import type { View, Visitor } from "../visitor.js";
+import type { View } from "../visitor.js";
 
 const SLASH = 0x2f;
 const ROWS_MAX = 200;
 const PREVIEW_BYTES = 120;
 /** Browsing skips the rest of a folder after one batch, so the batch is small. */
 const BATCH = { browsing: 128, scanning: 2_048 };
-const EXPORT_PAGE_BYTES = 2 * 1024 * 1024;
 
 export type Row =
   | { readonly kind: "key"; readonly key: string; readonly preview: string; readonly bytes: number }
@@ -85,42 +82,22 @@ const count = defineCall({
 const exportPage = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", revision: "count" },
-  async run(visitor, given) {
-    const { found, ...page } = await visitor.read("login", async (view) => {
+  run: (visitor, given) =>
+    visitor.read("login", async (view) => {
       const scan = new Scan(view, { ...given, batch: BATCH.scanning, withValues: true });
-      const entries: KeyValue[] = [];
-      let bytes = 0;
+      // The applied log time is a little behind the leader's, so an imported key lives a little longer, never shorter.
+      const elapsedMs = view.machine.logTimeMs + view.machine.calendar.skippedMs;
+      const entries = [];
       for await (const batch of scan.batches()) {
-        entries.push(...batch);
-        for (const { key, value } of batch) bytes += key.length + value.length;
-        if (bytes >= EXPORT_PAGE_BYTES) break;
+        for (const { key, lease, value } of batch) {
+          const dueMs = dueTimeOf(lease);
+          const ttlMs = dueMs === null ? 0 : Math.max(1, dueMs - elapsedMs);
+          entries.push({ key: byteString(key), value: byteString(value), lease: shownLease(lease), ttlMs });
+        }
       }
-      return { found: entries, revision: scan.revision, next: scan.cursor };
-    });
-    const elapsedMs = await elapsedTime(visitor, found);
-    const entries = found.map(({ key, lease, value }) => {
-      const dueMs = dueTimeOf(lease);
-      const ttlMs = dueMs === null ? 0 : Math.max(1, dueMs - elapsedMs);
-      return { key: byteString(key), value: byteString(value), lease: shownLease(lease), ttlMs };
-    });
-    return { ...page, entries };
-  },
+      return { entries, revision: scan.revision, next: scan.cursor };
+    }),
 });
-
-/**
- * Returns the time by which keys expire. Only the leader runs that clock (F5), and it reveals the time in what is left
- * of any expiring key. If all of the keys have expired meanwhile, the result is infinite.
- */
-async function elapsedTime(visitor: Visitor, entries: readonly KeyValue[]): Promise<number> {
-  const expiring = entries.filter(({ lease }) => dueTimeOf(lease) !== null);
-  for (const { key, lease } of expiring.sort((one, other) => other.lease - one.lease)) {
-    const { remainingMs } = await visitor.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, 0, key));
-    // A key that has been written since may have another expiry time.
-    const isSame = await visitor.read("login", ({ store }) => store.get(key)?.lease === lease);
-    if (remainingMs !== null && isSame) return (dueTimeOf(lease) ?? 0) - remainingMs;
-  }
-  return Infinity;
-}
 
 /** Every step returns at least one row, so that the page always gets further. */
 function isFull(rows: readonly Row[], limit: number, scan: Scan): boolean {

@@ -84,7 +84,7 @@ const remove = defineCall({
 const removePrefix = defineCall({
   kind: "write",
   takes: { prefix: "key", revision: "count" },
-  run(visitor, { prefix, revision }) {
+  async run(visitor, { prefix, revision }) {
     const range = prefixRange(prefix);
     const isUnchanged: Compare = { range, target: "mod", relation: "<", operand: revision + 1 };
     return commit(visitor, isUnchanged, { kind: "delete", range, wantPrevious: false });

@@ -20,8 +20,7 @@ const leases = defineCall({
   takes: { from: "count" },
   async run(visitor, { from }) {
     const page = await visitor.read("login", async ({ machine, rights, store }) => {
-      const all = machine.leases();
-      const rest = all.filter(({ lease }) => lease >= from);
+      const rest = machine.leasesFrom(from, PAGE + 1);
       const rows = [];
       for (const { lease, ttlMs } of rest.slice(0, PAGE)) {
         const { keys, more } = await store.keysOfLease(lease, { maxKeys: KEYS_SHOWN, maxBytes: Infinity });
@@ -34,7 +33,7 @@ const leases = defineCall({
           hasMore: more && rights.isRoot,
         });
       }
-      return { rows, count: all.length, next: rest[PAGE]?.lease ?? null };
+      return { rows, count: machine.leasesCount, next: rest[PAGE]?.lease ?? null };
     });
     // Only the leader knows the time that is left (F5), and a lease may have expired before it answers.
     const remaining = await Promise.all(
@@ -79,6 +78,7 @@ async function lockNames(view: View, first: number): Promise<{ names: Set<string
       if (names.size >= PAGE && mark.lease > span.from) return { names, next: mark.lease };
       names.add(name);
     }
+    // A lease with more keys than one call reads is passed over, because a lock's lease has few keys.
     if (more) return { names, next: Math.max(marks.at(-1)?.lease ?? 0, span.from + 1) };
   }
   return { names, next: null };

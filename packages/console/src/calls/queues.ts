@@ -125,8 +125,15 @@ const retryJob = defineCall({
     const range = singleKey(deadKey);
     const dead = await visitor.read(range, ({ store }) => store.get(deadKey));
     if (dead === null) throw new Refusal("JOB_NOT_FOUND", "this job is not dead any more");
+    const job = decodeJob(dead.value);
+    const payloadKey = Buffer.from(layout.payload + id);
+    if (
+      job.data.length === 0 &&
+      (await visitor.read(singleKey(payloadKey), ({ store }) => store.get(payloadKey))) === null
+    )
+      throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     const entry = entryName(0, Date.now() * 1_000, randomBytes(8).toString("hex"));
-    const value = encodeJob({ ...decodeJob(dead.value), id, failed: 0, error: null, diedAtMs: null });
+    const value = encodeJob({ ...job, id, failed: 0, error: null, diedAtMs: null });
     const put = (key: Buffer, bytes: Uint8Array): TxnOp => ({
       kind: "put",
       key,

@@ -78,7 +78,7 @@ const findConsumers = defineCall({
         for (const entry of entries)
           if (positionIn(entry)?.stream === stream) keys.push(byteString(entry.key));
       }
-      return { keys, searched, next: scan.cursor };
+      return { keys, searched, bytes: scan.bytes, next: scan.cursor };
     }),
 });
 

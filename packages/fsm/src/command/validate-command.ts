@@ -145,6 +145,9 @@ function checkParts(txn: Txn, limits: CommandLimits): void {
 function checkCompare(compare: Compare, limits: CommandLimits): void {
   checkRange(compare.range, limits);
   if (compare.target === "value") checkValue(compare.operand, limits);
+  // No replica could decode such a number, so the entry would stop them all (F4).
+  else if (!Number.isSafeInteger(compare.operand) || compare.operand < 0)
+    throw new InvalidCommandError(`a compare's number must be from 0 to 2^53 - 1, got ${compare.operand}`);
 }
 
 function checkOp(op: TxnOp, limits: CommandLimits): void {

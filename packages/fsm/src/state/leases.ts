@@ -98,6 +98,17 @@ export class Leases {
     );
   }
 
+  /** Returns the `limit` lowest ids from `from` on, in order, without copying the others. */
+  idsFrom(from: number, limit: number): number[] {
+    const ids: number[] = [];
+    for (const id of this.#byId.keys()) {
+      if (id < from || (ids.length === limit && id > (ids.at(-1) ?? 0))) continue;
+      ids.splice(ids.findLastIndex((other) => other < id) + 1, 0, id);
+      if (ids.length > limit) ids.pop();
+    }
+    return ids;
+  }
+
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byId.values(), sliceBytes);
   }

@@ -44,6 +44,8 @@ interface RangeSummary {
   readonly more: boolean;
   /** The number of matching keys, or null if the result was truncated. */
   readonly count: number | null;
+  /** If `isWanted` has cancelled the read, this is the first key that the read has not visited. */
+  readonly cancelledAt?: Uint8Array;
 }
 
 export interface RangeResult extends RangeSummary {
@@ -71,8 +73,9 @@ export async function readRange(
   });
   try {
     while (await scan.nextStep()) {
-      if (query.isWanted?.() === false || !reader.step(scan))
-        return { revision, entries, more: true, count: null };
+      if (query.isWanted?.() === false)
+        return { revision, entries, more: true, count: null, cancelledAt: Uint8Array.from(scan.at.key) };
+      if (!reader.step(scan)) return { revision, entries, more: true, count: null };
     }
     return { revision, entries, more: false, count: reader.count };
   } finally {

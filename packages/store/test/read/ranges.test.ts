@@ -266,9 +266,12 @@ describe("Reads of more than a key", () => {
       asked += 1;
       return asked < 3;
     };
-    const found = await store.range({ range: ALL, countOnly: true, isWanted });
+    const { cancelledAt: _, ...found } = await store.range({ range: ALL, countOnly: true, isWanted });
     expect(found).to.deep.equal({ revision: store.revision, entries: [], more: true, count: null });
     expect(asked).to.equal(3);
+    asked = 0;
+    const { cancelledAt, entries } = await store.range({ range: ALL, isWanted });
+    expect(Buffer.from(cancelledAt ?? []).toString()).to.equal(`k${10_000 + entries.length}`);
     await store.close();
   });
 
