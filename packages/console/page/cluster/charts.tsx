@@ -35,8 +35,10 @@ export function Charts({ state }: { state: State }) {
         />
       ))}
       <p class="muted">
-        The curves add up all members. Read latency is the wait for the leader's confirmation.{" "}
-        {isIncomplete && "They may lack the requests of a member that gives no figures or has restarted."}
+        Read latency is the wait for the leader's confirmation.{" "}
+        {isIncomplete
+          ? "The curves may lack a member that gives no figures or has restarted."
+          : "The curves add up all members."}
       </p>
     </div>
   );

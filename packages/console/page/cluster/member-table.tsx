@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { duration, number, size, time } from "../parts/format.js";
 import { Table } from "../parts/notices.js";
 import type { State } from "./cluster.js";
+import { COMPACT } from "./plot.js";
 
 type Member = State["members"][number];
 
@@ -65,7 +66,12 @@ function Row({ member, state }: { member: Member; state: State }) {
 
 /** The leader knows the lag even of a member that does not answer. */
 function figuresOf({ figures, lag }: Member, nowMs: number): ComponentChildren[] {
-  const entries = lag === null ? null : <span title="Log entries that the member lacks">{number(lag)}</span>;
+  const entries =
+    lag === null ? null : (
+      <span title="Log entries that the member lacks">
+        {lag < 100_000 ? number(lag) : COMPACT.format(lag)}
+      </span>
+    );
   if (figures === null) return [entries];
   const { certificateEndMs, clockAheadMs, diskFreeBytes, isClockWrong, logBytes, memoryBytes, storeBytes } =
     figures;

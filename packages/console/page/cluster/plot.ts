@@ -7,7 +7,9 @@ type Marks = State["marks"];
 /** The curves of a new cluster begin with this span, and widen as its samples grow to ten minutes. */
 const SECONDS_MIN = 60;
 const FONT = "system-ui, sans-serif";
-const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
+export const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
+/** uPlot declares this value in a const enum, which exists only in its types. */
+const LOGARITHMIC = 3 as unknown as uPlot.Scale.Distr;
 const DARK = matchMedia("(prefers-color-scheme: dark)");
 /** Where labels would overlap, the kind that comes first here keeps its label. */
 const MARK_COLOURS = { alarm: "--bad", election: "--warn", snapshot: "--muted", start: "--muted" } as const;
@@ -34,7 +36,7 @@ export class Plot {
     });
     // Latencies get a logarithmic scale, so that one slow second does not flatten the rest.
     const y: uPlot.Scale = isLatency
-      ? { distr: 3, range: decades }
+      ? { distr: LOGARITHMIC, range: decades }
       : { range: (_, __, max) => [0, ceiling(max)] };
     const options: uPlot.Options = {
       ...size(),

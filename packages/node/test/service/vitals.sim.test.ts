@@ -52,7 +52,7 @@ describe("the members' vitals", () => {
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const [asking, other] = othersOf(cluster, leader.name);
       await pause(1_500);
-      await cluster.kill(leader.name);
+      cluster.kill(leader.name);
       const next = await cluster.leader();
       await pause(2_000);
       const all = await ask(cluster, asking);
@@ -60,7 +60,7 @@ describe("the members' vitals", () => {
         .to.have.property("reason")
         .that.includes("ECONNREFUSED");
       expect(marks(all)).to.include(`${next.name} was elected in term ${next.term}`);
-      await cluster.kill(other);
+      cluster.kill(other);
       await pause(2_000);
       expect(states(await ask(cluster, asking))).to.deep.equal({
         [asking]: "answered",
@@ -95,7 +95,7 @@ describe("the members' vitals", () => {
 
   it("measure a wrong clock, and date its member's marks by the clock of the node that asks", () =>
     simulate({ nodes: 3 }, async (cluster) => {
-      await cluster.kill("n2");
+      cluster.kill("n2");
       cluster.machine("n2").wallErrorMs += 3_600_000;
       await cluster.start("n2");
       await pause(4_000);
