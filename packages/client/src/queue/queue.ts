@@ -61,9 +61,9 @@ export class Queue<Input = unknown, Output = Input> {
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0) await refreshWithin(this.#context, request);
     else this.#refreshSoon();
     const { client, clock, layout } = this.#context;
+    const id = clock.nameAfter(job.delayMs);
     if (job.id === null && job.data.length <= INLINE_BYTES_MAX && (job.delayMs === 0 || clock.isFresh)) {
       // The job needs only its entry, whose name is new, so a plain put is enough.
-      const id = clock.nameAfter(job.delayMs);
       await client.put(layout.due + id, encodeJob(job), request);
       return { id, added: true };
     }

@@ -27,12 +27,20 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       "claim.versions",
     ]),
   ),
-  mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("backlog"), [
-    "else this.#released.add(name);",
-    "",
-  ]),
-  mutant("C15", "a handler is not told that its lease is lost", at("shift"), [
-    "for (const run of this.#running.runs) run.abort(reason);",
-    "",
-  ]),
+  // The workload replaces its workers often, and a new worker finds the job before anybody misses it.
+  ...noticedBy(
+    "packages/client/test/queue/queue.sim.test.ts",
+    mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("backlog"), [
+      "else this.#released.add(name);",
+      "",
+    ]),
+  ),
+  // The workload's handlers seldom outlast both their lease and the return of their job.
+  ...noticedBy(
+    "packages/client/test/queue/queue.sim.test.ts",
+    mutant("C15", "a handler is not told that its lease is lost", at("shift"), [
+      "for (const run of this.#running.runs) run.abort(reason);",
+      "",
+    ]),
+  ),
 ];
