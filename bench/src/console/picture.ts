@@ -9,7 +9,7 @@ const LOAD = {
   clients: 48,
   pauseMs: () => 14 + 8 * Math.sin(Date.now() / 17_000) + 3 * Math.sin(Date.now() / 5_000),
 };
-const VIEW = { viewport: { width: 1_200, height: 720 }, deviceScaleFactor: 1.5 };
+const VIEW = { viewport: { width: 1_400, height: 800 }, deviceScaleFactor: 1 };
 
 /** Loads the cluster until its curves are full, moves the leadership on the way, and photographs the page. */
 export function takePicture(scene: Scene, path: string): Promise<boolean> {

@@ -4,7 +4,7 @@ import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
 import { Login } from "./login.js";
 import { Members } from "./members.js";
-import { setTicket, useCall } from "./parts/calls.js";
+import { setTicket, useCall, watchCalls } from "./parts/calls.js";
 import { Empty } from "./parts/notices.js";
 import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
@@ -21,11 +21,18 @@ const VIEWS = [
   { name: "leases", title: "Leases", View: Leases },
   { name: "members", title: "Members", View: Members },
 ];
-const SESSION = { everyMs: 2_000, timeoutMs: 4_000 };
+/** The session is checked at once whenever another call fails, so its own poll can be rare. */
+const SESSION = { everyMs: 8_000, timeoutMs: 4_000 };
 
 export function App() {
   const route = useRoute();
   const { data, error, reload } = useCall("session", {}, SESSION);
+  const isWell = useRef(false);
+  isWell.current = data?.state === "admitted" && error === null;
+  useEffect(() => {
+    // A failure is news to a page that seems well, and a success is news to a page that does not.
+    watchCalls((name, isOutage) => name !== "session" && isOutage === isWell.current && reload());
+  }, []);
   // The view stays in place while the node or the login is gone, so that nothing typed into it is lost.
   const kept = useRef<Session | null>(null);
   if (data?.state === "admitted") kept.current = data;

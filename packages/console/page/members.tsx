@@ -52,7 +52,7 @@ export function Members() {
 
 function MemberList() {
   const { isReadOnly, isRoot } = useSession();
-  const loaded = useCall("members", {}, { everyMs: 1_000 });
+  const loaded = useCall("members", {}, { everyMs: 2_000 });
   const [question, ask] = useState<{ change: keyof typeof CHANGES; name: string } | null>(null);
   const action = (member: Member) => {
     const change = isRoot && !isReadOnly ? changeFor(member) : null;

@@ -21,6 +21,14 @@ export class CallError extends Error {
   }
 }
 
+/** These codes say that the node or the login is gone, whereas any other concerns only one call. */
+const OUTAGES = ["NO_ANSWER", "UNAUTHENTICATED", "UNAVAILABLE"];
+let onCallEnded = (_name: Name, _isOutage: boolean): unknown => undefined;
+
+export function watchCalls(listener: typeof onCallEnded): void {
+  onCallEnded = listener;
+}
+
 /** The login lasts as long as the browser's tab. */
 export function setTicket(ticket: string | null): void {
   if (ticket === null) sessionStorage.removeItem(TICKET);
@@ -46,8 +54,10 @@ export async function call<Of extends Name>(
     });
     body = await response.json();
   } catch {
+    if (signal?.aborted !== true) onCallEnded(name, true);
     throw new CallError("NO_ANSWER", "The node that serves this page does not answer.");
   }
+  onCallEnded(name, !response.ok && OUTAGES.includes((body as CallError).code));
   if (response.ok) return body as Result<Of>;
   const { code = "INTERNAL", error = `the node answered with status ${response.status}` } = body as Record<
     string,
