@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Protocol, Service } from "@raftkv/node";
-import { formatHostPort } from "@raftkv/node/console";
+import { addressLimits, formatHostPort, openFilesMax, withinFiles } from "@raftkv/node/console";
 import { CallBudget } from "./budget.js";
 import { argumentsOf } from "./call.js";
 import type { Call } from "./call.js";
@@ -19,7 +19,8 @@ export function consoleProtocol(service: Service): Protocol {
   const { advertiseClient, clientCertificates, witness } = service.options;
   const url = `${clientCertificates === null ? "http" : "https"}://${formatHostPort(advertiseClient)}/`;
   if (!witness) service.logger.info({ url }, `the console is at ${url}`);
-  const [files, budget] = [new PageFiles(), new CallBudget()];
+  const files = new PageFiles();
+  const budget = new CallBudget(withinFiles(addressLimits(service.options), openFilesMax()).httpRequests);
   const serve = async (request: IncomingMessage, response: ServerResponse, path: string): Promise<void> => {
     checkHost(request, service.options);
     if (path.startsWith(CALLS_FOLDER))

@@ -114,6 +114,25 @@ describe("the diagnosis of a cluster", () => {
     expect(text).to.equal("The cluster is serving, but n1 is cut off from n2.");
   });
 
+  it("counts only the voters that the leader hears, whoever answers this node", () => {
+    const hearing = (...alive: boolean[]) =>
+      up("n1", {}, { members: NAMES.map((name, at) => ({ name, role: "voter", alive: alive[at] })) });
+    const cut = diagnosisOf([up("n2"), hearing(true, true, false), up("n3", { leader: null })]);
+    expect(cut.text).to.equal("The cluster is serving, but n3 is cut off from the leader.");
+    expect(cut.detail).to.contain("2 of 3 voters are up. The next failure would stop the cluster.");
+    expect(diagnosisOf([up("n3", { leader: null }), down("n1"), up("n2")]).detail).to.contain("2 of 3");
+    const slow = diagnosisOf([
+      hearing(true, true, true),
+      { name: "n2", state: "late" },
+      { name: "n3", state: "late" },
+    ]);
+    expect(slow.detail).to.contain("all 3 voters are up");
+  });
+
+  it("does not believe its own memory of a leader that nobody else vouches for", () => {
+    expect(diagnosisOf([up("n2"), down("n1"), down("n3")]).text).to.equal("The cluster has no majority.");
+  });
+
   it("ignores a deposed leader, and tells an election from a lost majority", () => {
     const voting = { term: 3, leader: null };
     expect(diagnosisOf([up("n1"), up("n2", voting), down("n3")]).text).to.equal(
@@ -145,6 +164,19 @@ describe("the curves of a cluster", () => {
       name,
       vitalsOf(name, {}, { marks, samples: [{ second: 101, reads: 2, writeTimes, readTimes: [] }] }),
     ] as const;
+
+  it("count a sample once if a new estimate of its member's clock moves it", () => {
+    const curves = new Curves();
+    for (const second of [101, 102]) {
+      const samples = [{ second, reads: 0, writeTimes: [500], readTimes: [] }];
+      curves.update(new Map([["n1", vitalsOf("n1", {}, { marks: [start], samples })]]), {
+        fromSecond: 100,
+        lastSecond: 103,
+        stampMs: second,
+      });
+    }
+    expect(curves.pointsSince(0).map(([, writes]) => writes)).to.deep.equal([0, 0, 500, 0]);
+  });
 
   it("take the quantiles of all members' writes together, and begin when the first member started", () => {
     const curves = new Curves();

@@ -3,7 +3,7 @@ import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { addAnn, codeOf, visit } from "./support/visit.js";
-import type { Caller } from "./support/visit.js";
+import type { Answer, Caller } from "./support/visit.js";
 
 const NEW = { modRevision: 0, ttlMs: 0 };
 
@@ -11,12 +11,12 @@ const NEW = { modRevision: 0, ttlMs: 0 };
 async function browseAll(call: Caller, prefix: string, limit = 50): Promise<string[]> {
   const lines: string[] = [];
   for (let from: string | null = ""; from !== null;) {
-    const page = await call("browse", { prefix, from, limit });
+    const page: Answer<"browse"> = await call("browse", { prefix, from, limit });
     for (const row of page.rows)
       lines.push(
         row.kind === "key" ? row.key : `${row.key} ${row.count + (await countFrom(call, row.key, row.next))}`,
       );
-    from = page.next as string | null;
+    from = page.next;
   }
   return lines;
 }
@@ -67,9 +67,9 @@ describe("the console's calls for keys", () => {
     expect(await browseAll(call, "")).to.deep.equal(keys);
     const pages: string[][] = [];
     for (let from: string | null = ""; from !== null;) {
-      const page = await call("exportPage", { prefix: "", from, revision: 0 });
+      const page: Answer<"exportPage"> = await call("exportPage", { prefix: "", from, revision: 0 });
       pages.push(page.entries.map(({ key }) => key));
-      from = page.next as string | null;
+      from = page.next;
     }
     expect(pages.flat()).to.deep.equal(keys);
     expect(Math.max(...pages.map(({ length }) => length))).to.be.below(8);

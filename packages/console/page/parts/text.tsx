@@ -3,8 +3,8 @@ import { download, indentedJson, toArray, toHex, toLossyText, toText, withoutSpl
 import { size } from "./format.js";
 
 /** These characters would be invisible or would reorder their neighbours. The two joiners belong to ordinary words. */
-const HIDDEN = /((?:(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])+)/u;
-const HIDDEN_IN_LINES = /((?:(?![\u200c\u200d\n\t]|\r\n)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])+)/u;
+const HIDDEN = /((?:(?!\p{Join_Control})[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])+)/u;
+const HIDDEN_IN_LINES = /((?:(?![\p{Join_Control}\n\t]|\r\n)[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}])+)/u;
 const NAMED: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
 /** A browser takes seconds to lay out much more than this. */
 const SHOWN = { characters: 100_000, bytes: 16_384 };

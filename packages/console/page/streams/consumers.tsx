@@ -23,7 +23,8 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
   } = useLoad<boolean>([stream, prefix], async (signal) => {
     let found = { keys: [] as string[], searched: 0 };
     let bytes = 0;
-    for (let from: string | null = ""; stream !== null && from !== null;) {
+    if (stream === null) return true;
+    for (let from: string | null = ""; from !== null;) {
       if (
         found.keys.length >= LIMIT.consumers ||
         (prefix === null && (found.searched >= LIMIT.searchedUnasked || bytes >= LIMIT.bytesUnasked))

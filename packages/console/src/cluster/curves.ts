@@ -35,6 +35,9 @@ export class Curves {
     for (const [name, { marks, samples }] of all) {
       const known = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
       const started = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
+      // The estimate of a member's clock may have changed, which moves a known sample to another second.
+      for (const second of known.samples.keys())
+        if (second >= Math.max(fromSecond, started)) known.samples.delete(second);
       for (const sample of samples) known.samples.set(sample.second, sample);
       // A member forgets its marks when it restarts.
       known.marks = [...known.marks.filter(({ second }) => second < started - 1), ...marks];

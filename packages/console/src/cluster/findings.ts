@@ -60,8 +60,9 @@ export function diagnose(situation: Situation) {
     return verdict("bad", "The cluster has no majority.", `${reached} Writes and linearizable reads fail.`);
   }
   const count = `${up === voters.length ? "all" : `${up} of`} ${voters.length} voters are up`;
-  const spare =
-    up > needed ? `The cluster can lose ${up - needed} of them.` : "The next failure would stop the cluster.";
+  const last =
+    up === needed ? "The next failure would stop the cluster." : "The leader is about to step down.";
+  const spare = up > needed ? `The cluster can lose ${up - needed} of them.` : last;
   const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
   const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${count}. ${spare}`}`;
   const [first, ...more] = findings;
@@ -75,8 +76,9 @@ export function diagnose(situation: Situation) {
   );
 }
 
-function isUp({ state, vitals }: Member): boolean {
-  return state !== "down" && state !== "late" && vitals?.status.role !== "failed";
+/** A member helps the majority only if the leader hears it, so the leader's word comes first. */
+function isUp({ isHeard, state, vitals }: Member): boolean {
+  return vitals?.status.role !== "failed" && (isHeard ?? (state !== "down" && state !== "late"));
 }
 
 function* ofMember(member: Member, situation: Situation): Generator<Finding> {
@@ -95,9 +97,11 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
     reason: sentence(reason),
     advice,
   });
-  const replace = isAuto
-    ? "start it with an empty data directory"
-    : `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
+  const replace = members.some((other) => other.state === "older")
+    ? 'follow "Replace a member" in docs/maintain.md'
+    : isAuto
+      ? "start it with an empty data directory"
+      : `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
   // Only a leader can replace a member, and without one, an emptied directory may hold the last copy of a write.
   const hasLeader = members.some((other) => other.role === "leader");
   if (state === "down" || state === "cutOff") {
@@ -110,7 +114,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
         "cut off",
         `is cut off from ${node}`,
         reason,
-        "The member is running, so check the network between the two.",
+        "Other members still hear it. If this lasts, check the network between the two.",
       );
     else if (role === "unstarted")
       yield finding(
@@ -144,7 +148,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
       "failed",
       "has failed",
       vitals.status.failure.message,
-      `Keep its data directory and its log. Then ${replace}.`,
+      `Keep its data directory and its log.${hasLeader ? ` Then ${replace}.` : ""}`,
     );
   else if (vitals?.status.healing)
     yield finding(
@@ -161,6 +165,17 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
       "does not serve yet",
       vitals.whyNotServing,
       "If this lasts, read its log.",
+    );
+  else if (
+    member.isHeard === false &&
+    !members.some((other) => other.role === "leader" && other.state === "cutOff")
+  )
+    yield finding(
+      "warn",
+      "cut off",
+      "is cut off from the leader",
+      "It is running, but the leader does not hear it",
+      "If this lasts, check the network between the two.",
     );
   else if (lag !== null && lag > Math.max(LAG_ENTRIES, LAG_SECONDS * writesPerSecond))
     yield finding(

@@ -11,6 +11,8 @@ export interface Member {
   readonly isVoter: boolean;
   /** A member is `cutOff` if the leader hears it, but this node does not. */
   readonly state: "answered" | "older" | "late" | "cutOff" | "down";
+  /** Whether the leader hears the member, or null if that is unknown. */
+  readonly isHeard: boolean | null;
   /** The last error of this node's connection to the member. */
   readonly error: string | null;
   /** The log entries that the member lacks, or null if that is unknown. */
@@ -26,7 +28,11 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
   const reports = answers.map(({ vitals }) => vitals);
   // A deposed leader may not know of its successor yet, so only the newest term counts.
   const term = Math.max(...reports.map(({ status }) => status.term));
-  const leader = reports.find(({ status }) => status.term === term && status.leader !== null)?.status.leader;
+  const followers = reports.filter(({ status }) => status.term === term && status.leader !== null);
+  const named = followers[0]?.status.leader;
+  const isOutOfReach = all.some(({ name, state }) => name === named && state === "unreachable");
+  // A node names its leader for a while after it has lost the connection, so only another member's word counts then.
+  const leader = !isOutOfReach || followers.some((report) => report !== reports[0]) ? named : undefined;
   const leading = reports.find(({ status }) => status.name === leader);
   const roster = (leading ?? reports[0])?.members ?? [];
   const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
@@ -39,7 +45,8 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
     const role = info?.role ?? "unstarted";
     // A new leader counts the whole log as missing until a member has answered it.
     const leadersLag = info?.lag === leading?.status.lastIndex ? null : info?.lag;
-    const isHeard = info?.alive === true || name === leader;
+    const isSelfCutOff = isOutOfReach && leader !== undefined && one === all[0];
+    const isHeard = name === leader || (isSelfCutOff ? false : (info?.alive ?? null));
     return {
       name,
       peer: info?.peer ?? "",
@@ -47,7 +54,8 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
       role: name === leader ? "leader" : role !== "voter" ? role : isCandidate ? "candidate" : "follower",
       isWitness: info?.witness ?? false,
       isVoter: role === "voter",
-      state: one.state !== "unreachable" ? one.state : isHeard ? "cutOff" : "down",
+      state: one.state !== "unreachable" ? one.state : isHeard === true ? "cutOff" : "down",
+      isHeard,
       error: one.state === "unreachable" ? one.reason : null,
       lag: leadersLag ?? (vitals && lastIndex - vitals.status.lastIndex),
       clockAheadMs: one.state === "answered" ? one.clockAheadMs - medianMs : null,

@@ -5,10 +5,11 @@ import type { CALLS } from "../../dist/calls/calls.js";
 
 export const PASSWORD = "correct horse";
 
+export type Answer<Name extends keyof typeof CALLS> = ResultOf<(typeof CALLS)[Name]>;
 export type Caller = <Name extends keyof typeof CALLS>(
   name: Name,
   given: ArgumentsOf<(typeof CALLS)[Name]>,
-) => Promise<ResultOf<(typeof CALLS)[Name]>>;
+) => Promise<Answer<Name>>;
 
 /** Returns a function that makes the page's calls without a browser. A refusal is thrown with its code. */
 export async function visit(cluster: Cluster, { node = "n1", user = "" } = {}): Promise<Caller> {

@@ -1,5 +1,12 @@
 import type { CommandResult } from "@raftkv/fsm";
-import type { DataMessage, LeaderHint, LeaderLeases, PeerFrame, PeerMessage } from "@raftkv/protocol";
+import type {
+  DataMessage,
+  LeaderHint,
+  LeaderLeases,
+  PeerFrame,
+  PeerMessage,
+  VitalsMessage,
+} from "@raftkv/protocol";
 import type { LogIndex, RaftEvent, RaftStatus, ServerId, StorageWrite, Term } from "raft-ts";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { carryOut } from "./carry-out.js";
@@ -198,7 +205,7 @@ export class Group {
   }
 
   /** Handles a non-Raft message: snapshot data (R23), a state hash, a survey (R29) or a clock reading (F11). */
-  dataMessage(from: ServerId, message: Exclude<DataMessage, { poll: number }>): void {
+  dataMessage(from: ServerId, message: Exclude<DataMessage, VitalsMessage>): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;
     else if ("sentMs" in message) this.time.received(from, message);

@@ -17,7 +17,7 @@ export interface ActivitySource {
 /** Remembers this node's last ten minutes. It reads existing counters once a second, so requests pay nothing for it. */
 export class Activity {
   readonly #source: ActivitySource;
-  /** Seconds begin when those of the wall clock do, so that the samples of all members line up. */
+  /** The samples are aligned with the wall clock's seconds, so that those of all members line up. */
   readonly #originMs = Date.now() - performance.now();
   readonly #samples: Sample[] = [];
   readonly #marks: Mark[] = [];

@@ -2,7 +2,7 @@ import { CALENDAR_FORMAT } from "@raftkv/fsm";
 import { ProtocolError, encodeVitalsMessage } from "@raftkv/protocol";
 import type { VitalsMessage } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
-import { serverId } from "raft-ts";
+import { InvariantViolation, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
 import type { Authority } from "../../auth/authority.js";
 import { BOUNDS_MS } from "../../base/duration-histogram.js";
@@ -72,7 +72,8 @@ export class VitalsExchange {
         .then((json) =>
           peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
         )
-        .catch(onFailed);
+        // A report can fail for a passing reason, such as a lack of file descriptors. The member then appears late.
+        .catch((error: unknown) => error instanceof InvariantViolation && onFailed(error));
   }
 
   async #ask({ name, serverId: id }: MemberRecord, seconds: number): Promise<MemberVitals> {
