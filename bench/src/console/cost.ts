@@ -1,3 +1,4 @@
+import { Agent, request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { log } from "@raftkv/kit";
 import { readProcessUse } from "../meters/processes.js";
@@ -5,43 +6,87 @@ import { keyAt, openPage, underLoad } from "./scene.js";
 import type { Scene } from "./scene.js";
 
 const SHARE_MAX = 0.03;
-const ROUNDS = 3;
-const SETTLE_MS = 5_000;
+const MS = { settling: 5_000, recording: 16_000, turn: 1_000 };
 const LOAD = { clients: 64, pauseMs: () => 0 };
 const KEY = `keys?prefix=orders/&key=${keyAt(0)}`;
 const VIEWS = ["", "", "", "", KEY, KEY, "streams?name=events", "queues", "leases", "members"];
 
+interface RecordedCall {
+  readonly atMs: number;
+  readonly url: string;
+  readonly given: object;
+}
+
 /**
- * Measures the leader's processor time with and without ten pages, by turns. A saturated node uses all the time that it
- * gets, pages or not, so the pages' cost is measured without load and is then compared with the time under load.
+ * Measures the loaded leader's processor time for each request, with and without ten pages, in short turns. The pages'
+ * calls are recorded and replayed, because ten browsers would take the cluster's processors and change its batching.
  */
-export async function measureCost(scene: Scene, seconds: number): Promise<boolean> {
+export async function measureCost(scene: Scene, turns: number): Promise<boolean> {
   const { client, cluster } = scene;
   await client.stream("events").append(Array.from({ length: 100 }, (_, at) => ({ body: `event ${at}` })));
   await client.queue("mail").add({ to: "ann@example.com" });
   await client.lock("backup");
   const { name, pid } = await cluster.leader();
-  const msPerSecond = async (): Promise<number> => {
-    await delay(SETTLE_MS);
-    const before = readProcessUse(pid)?.cpuSeconds ?? Number.NaN;
-    await delay(seconds * 1_000);
-    return (((readProcessUse(pid)?.cpuSeconds ?? Number.NaN) - before) * 1_000) / seconds;
-  };
-  const costs: number[] = [];
-  for (let round = 1; round <= ROUNDS; round += 1) {
-    const alone = await msPerSecond();
-    const pages = await Promise.all(VIEWS.map((view) => openPage(scene, name, view)));
-    const watched = await msPerSecond();
-    await Promise.all(pages.map((page) => page.close()));
-    costs.push(watched - alone);
-    log(
-      `round ${round}: the idle leader uses ${alone.toFixed(0)} ms a second, and ${watched.toFixed(0)} with ten pages`,
-    );
-  }
-  const loaded = await underLoad(client, LOAD, msPerSecond);
-  const share = (costs.sort((one, other) => one - other)[ROUNDS >> 1] ?? Number.NaN) / loaded;
+  const calls = await record(scene, name);
+  log(`ten pages make ${((1_000 * calls.length) / MS.recording).toFixed(1)} calls a second`);
+  const agent = new Agent({ keepAlive: true });
+  const costs = await underLoad(client, LOAD, async (load) => {
+    const cost = async (work: Promise<unknown>): Promise<number> => {
+      const [cpu, rounds] = [readProcessUse(pid)?.cpuSeconds ?? Number.NaN, load.rounds];
+      await work;
+      return ((readProcessUse(pid)?.cpuSeconds ?? Number.NaN) - cpu) / (load.rounds - rounds);
+    };
+    await delay(MS.settling);
+    const pairs: { alone: number; watched: number }[] = [];
+    for (let turn = 0; turn < turns; turn += 1) {
+      if (turn % 20 === 0) log(`under load: turn ${turn} of ${turns}`);
+      const alone = await cost(delay(MS.turn));
+      pairs.push({ alone, watched: await cost(replay(calls, (turn * MS.turn) % MS.recording, agent)) });
+    }
+    return pairs;
+  });
+  agent.destroy();
+  const shares = costs.map(({ alone, watched }) => Math.log(watched / alone));
+  const share = mean(shares);
+  const error = Math.sqrt(mean(shares.map((one) => (one - share) ** 2)) / turns);
   log(
-    `under load it uses ${loaded.toFixed(0)} ms a second, of which ten pages are ${(100 * share).toFixed(1)} %`,
+    `ten pages add ${(100 * share).toFixed(1)} % to the leader's time, with a standard error of ${(100 * error).toFixed(1)}`,
   );
   return share <= SHARE_MAX;
+}
+
+async function record(scene: Scene, node: string): Promise<RecordedCall[]> {
+  const pages = await Promise.all(VIEWS.map((view) => openPage(scene, node, view)));
+  await delay(MS.settling);
+  const [calls, beganMs] = [[] as RecordedCall[], performance.now()];
+  for (const page of pages)
+    page.on("request", (one) =>
+      calls.push({ atMs: performance.now() - beganMs, url: one.url(), given: one.postDataJSON() as object }),
+    );
+  await delay(MS.recording);
+  await Promise.all(pages.map((page) => page.close()));
+  return calls;
+}
+
+/** Repeats the calls of one turn at their times. Rejects if one is refused, because a refusal would be cheap. */
+function replay(calls: readonly RecordedCall[], fromMs: number, agent: Agent): Promise<unknown> {
+  const send = ({ given, url }: RecordedCall): Promise<void> =>
+    new Promise((resolve, reject) => {
+      request(url, { method: "POST", agent, headers: { "content-type": "application/json" } }, (response) => {
+        if (response.statusCode === 200) response.resume().on("end", resolve);
+        else reject(new Error(`${url} was refused with ${response.statusCode}`));
+      })
+        .on("error", reject)
+        // The cluster's view asks only for the points since its last call.
+        .end(JSON.stringify("since" in given ? { since: Date.now() - MS.turn } : given));
+    });
+  const due = calls.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + MS.turn);
+  return Promise.all([
+    delay(MS.turn),
+    ...due.map((call) => delay(call.atMs - fromMs).then(() => send(call))),
+  ]);
+}
+
+function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

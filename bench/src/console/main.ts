@@ -8,11 +8,11 @@ import { fill } from "./scene.js";
 
 interface Settings {
   readonly keys: number;
-  readonly seconds: number;
+  readonly turns: number;
   readonly picture: string | null;
 }
 
-async function run({ keys, picture, seconds }: Settings): Promise<boolean> {
+async function run({ keys, picture, turns }: Settings): Promise<boolean> {
   if (findChromium() === null || process.platform !== "linux") {
     log("skipped: this needs Linux and chromium (Debian: apt-get install chromium)");
     return true;
@@ -24,7 +24,7 @@ async function run({ keys, picture, seconds }: Settings): Promise<boolean> {
     if (picture !== null) return await takePicture(scene, picture);
     await fill(scene.client, keys);
     const isQuick = await measureBrowsing(scene, keys);
-    return (await measureCost(scene, seconds)) && isQuick;
+    return (await measureCost(scene, turns)) && isQuick;
   } finally {
     await browser.close();
     await cluster.close();
@@ -37,7 +37,7 @@ process.exitCode = await runProgram({
 of browsing takes over 200 ms, or if the pages cost over 3 % of the node's processor time.`,
   options: {
     keys: option.integer("keys in the cluster", 1_000_000, 10_000),
-    seconds: option.integer("seconds for each measurement of processor time", 10),
+    turns: option.integer("pairs of seconds with and without pages", 96, 2),
     picture: option.text("only write a picture of the cluster under load to this PNG file", null),
   },
   run,

@@ -42,19 +42,20 @@ export async function openPage(
 export async function underLoad<Result>(
   client: Client,
   { clients, pauseMs }: { readonly clients: number; readonly pauseMs: () => number },
-  work: () => Promise<Result>,
+  work: (load: { readonly rounds: number }) => Promise<Result>,
 ): Promise<Result> {
-  const load = { isOn: true };
+  const load = { isOn: true, rounds: 0 };
   const loop = async (_: unknown, own: number): Promise<void> => {
     for (let round = 0; load.isOn; round += 1) {
       const key = `load/${own}/${round % 500}`;
       await client.put(key, VALUE);
       await Promise.all([client.get(key), client.get(key)]);
+      load.rounds += 1;
       const ms = pauseMs();
       if (ms > 0) await new Promise((resolve) => setTimeout(resolve, ms));
     }
   };
   const loops = Promise.all(Array.from({ length: clients }, loop));
-  const [result] = await Promise.all([work().finally(() => (load.isOn = false)), loops]);
+  const [result] = await Promise.all([work(load).finally(() => (load.isOn = false)), loops]);
   return result;
 }
