@@ -93,7 +93,7 @@ describe("a work queue (C15)", () => {
           await jobs.retry(job.id);
           await reaches(jobs);
           await worker.close();
-          expect(seen).to.deep.equal(Array(3).fill([job.id, data]));
+          expect(seen).to.deep.equal(Array.from({ length: 3 }, () => [job.id, data]));
           expect(await storedKeys(client)).to.deep.equal([]);
         }),
       );

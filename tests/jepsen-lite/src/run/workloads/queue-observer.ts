@@ -59,7 +59,7 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
   }
   for (const [key, kv] of changed) {
     if (kv === null) stored.delete(key);
-    else stored.set(key, kv as KeyValue<string>);
+    else stored.set(key, kv);
   }
 }
 
