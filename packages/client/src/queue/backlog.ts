@@ -18,7 +18,7 @@ interface Page {
 /**
  * A worker's view of the first entries that no claim lists. The entries before the cursor have been read once, and the
  * watch keeps them up to date, so a job that appears behind the cursor is not missed. Each read goes on from the cursor,
- * and therefore never passes the deleted keys of finished jobs a second time. A page may be ahead of the watch, whose
+ * so a long queue is not read from its start, past the deleted keys of finished jobs. A page may be ahead of the watch, whose
  * older events then undo and redo its changes.
  */
 export class Backlog {

@@ -48,7 +48,7 @@ export function leaseEnded(): RaftKvError {
 
 /**
  * Commits the steps of one event-loop turn in as few transactions as possible, and retries them through an outage.
- * Every transaction checks that the shift's lease still holds its claims (C15).
+ * Every transaction checks that the shift's key under `claimer` still exists (C15).
  */
 export class Batcher {
   readonly #context: QueueContext;
@@ -76,10 +76,10 @@ export class Batcher {
     for (const pending of this.#pending.splice(0)) {
       const { keys, operation } = pending.step;
       const operations = weightOf(operation.op);
+      const used = keys === undefined ? [] : [...keys.keys()];
       // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
       const fits = (other: Batch): boolean =>
-        other.operations + operations <= operationsMax &&
-        (keys === undefined || ![...keys.keys()].some((key) => other.written.has(key)));
+        other.operations + operations <= operationsMax && !used.some((key) => other.written.has(key));
       let batch = batches.find(fits);
       if (batch === undefined) batches.push((batch = { members: [], written: new Set(), operations: 1 }));
       batch.members.push(pending);

@@ -36,8 +36,8 @@ export class Holdings {
   readonly #onWon: (entry: Entry) => JobRun;
   readonly #byName = new Map<string, Holding>();
   /** The keys of claims that hold nothing any more. They are deleted along with the next claim. */
-  readonly #spent: string[] = [];
-  #openClaims = 0;
+  readonly #spent = new Set<string>();
+  readonly #open = new Set<string>();
   #sequence = 0;
 
   constructor(prefix: string, batcher: Batcher, onWon: (entry: Entry) => JobRun) {
@@ -47,7 +47,7 @@ export class Holdings {
   }
 
   get isEmpty(): boolean {
-    return this.#openClaims === 0;
+    return this.#open.size === 0;
   }
 
   entries(): Entry[] {
@@ -61,7 +61,7 @@ export class Holdings {
     if (entries.length === 0) return;
     const [key, size] = [this.#prefix + (this.#sequence += 1), entries.length];
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
-    this.#openClaims += 1;
+    this.#open.add(key);
     this.undecided += size;
     for (const entry of entries) this.#byName.set(entry.name, { entry, claim, run: null });
     void this.deleteSpent();
@@ -78,6 +78,8 @@ export class Holdings {
 
   /** Must be called for every claim of any shift, oldest first. */
   claimed({ key, versions }: Claim): void {
+    // A late copy of a claim may arrive after the claim has been deleted.
+    if (key.startsWith(this.#prefix) && !this.#open.has(key)) this.#spent.add(key);
     if (this.undecided === 0) return;
     const nowMs = performance.now();
     for (const version of versions) {
@@ -98,10 +100,14 @@ export class Holdings {
     if (holding !== undefined && revision > holding.entry.revision) this.#drop(holding);
   }
 
-  /** Tries once, because a spent claim does no harm, and the other workers delete it when this shift has ended. */
+  /** Does not wait out an outage. The next call tries again, or the other workers do when this shift has ended. */
   async deleteSpent(): Promise<void> {
-    const steps = this.#spent.splice(0).map((key) => ({ operation: del(key), isNeedless: () => true }));
-    await Promise.allSettled(steps.map((step) => this.#batcher.commit(step)));
+    const remove = (key: string): Promise<unknown> => {
+      this.#spent.delete(key);
+      const step = { operation: del(key), isNeedless: () => true };
+      return this.#batcher.commit(step).catch(() => this.#spent.add(key));
+    };
+    await Promise.all([...this.#spent].map(remove));
   }
 
   #drop({ claim, entry, run }: Holding): void {
@@ -114,7 +120,7 @@ export class Holdings {
   #settle(claim: OwnClaim): void {
     claim.open -= 1;
     if (claim.open > 0) return;
-    this.#openClaims -= 1;
-    this.#spent.push(claim.key);
+    this.#open.delete(claim.key);
+    this.#spent.add(claim.key);
   }
 }

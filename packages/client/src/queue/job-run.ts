@@ -12,7 +12,7 @@ import { isOutage } from "./batcher.js";
 import type { Batcher } from "./batcher.js";
 import { found } from "./context.js";
 import type { QueueContext } from "./context.js";
-import { UNREADABLE, damagedJob, decodeJob, encodeJob, errorText } from "./layout.js";
+import { damagedJob, decodeJob, encodeJob, errorText } from "./layout.js";
 import type { Entry, StoredJob } from "./layout.js";
 import type { Job, JobHandler, WorkerErrorListener } from "./queue-options.js";
 
@@ -78,19 +78,21 @@ export class JobRun {
   /** Rejects only if the result cannot be stored, in which case the entry may still exist. */
   async run(): Promise<void> {
     try {
-      if (this.#job === UNREADABLE) throw damagedJob(this.#id);
+      if (this.#job.isDamaged === true) throw damagedJob(this.#id);
       await this.#handle(this.#job.data.length > 0 ? this.#job.data : await this.#readPayload());
     } catch (error) {
       if (this.isAborted) return;
       const isDead = this.#attempt >= this.#job.attempts;
       this.#shift.report(error, { id: this.#id, attempt: this.#attempt, isDead });
-      await (isDead ? this.#bury(error) : this.#postpone(error));
+      await (isDead ? this.#bury(error) : this.#postpone(errorText(error), 1));
     }
   }
 
   /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
   async recover(): Promise<void> {
     const { attempts, error: earlier } = this.#job;
+    // One job of the batch may be what kills its workers. Random pauses keep the others from dying with it again.
+    if (this.#attempt < attempts && this.#attempt > 1) return this.#postpone(earlier, Math.random());
     if (this.#attempt < attempts) {
       // The entry keeps its name, and with it the job's position in the queue.
       await this.#end([put(this.#key, encodeJob({ ...this.#job, failed: this.#attempt }))]);
@@ -154,16 +156,18 @@ export class JobRun {
     return (await this.#end(writes, compares, hasWrites ? tx.keys("") : undefined)) !== "conflict";
   }
 
-  async #postpone(error: unknown): Promise<void> {
+  /** Moves the job to a later entry. `share` is the part of the backoff that it has to wait. */
+  async #postpone(error: string | null, share: number): Promise<void> {
     const { clock, layout } = this.#shift.context;
     const { backoffMs, failed } = this.#job;
     const hasTime = await this.#readClock();
-    const delayMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(failed, 32), BACKOFF_MS_MAX));
+    const wholeMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(failed, 32), BACKOFF_MS_MAX));
+    const delayMs = Math.ceil(share * wholeMs);
     // A worker without the cluster's time only knows that the time 0 is due, so an expiring key holds the job back.
     const name = hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0);
     const writes = [put(layout.job + this.#id, name)];
     if (!hasTime && delayMs > 0) writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
-    await this.#move(layout.due + name, { error: errorText(error), diedAtMs: null }, writes);
+    await this.#move(layout.due + name, { error, diedAtMs: null }, writes);
   }
 
   async #bury(error: unknown): Promise<boolean> {

@@ -12,7 +12,9 @@ const ENTRY = new RegExp(`^\\d{${DUE_DIGITS}}-[0-9a-z]{${ORDER_DIGITS}}-[0-9a-f]
 const NEWLINE = 0x0a;
 const ERROR_CHARACTERS_MAX = 2_000;
 /** Larger data is stored apart from its entry, because every worker reads every entry. */
-export const INLINE_BYTES_MAX = 1_024;
+const INLINE_BYTES_MAX = 1_024;
+/** The longest header without an error, in which every character of the id is escaped. */
+const HEADER_BYTES_MAX = 600;
 
 /**
  * The key prefixes of one queue. An entry's name follows `due` and `delay`, a shift's name follows `claim` and
@@ -97,20 +99,27 @@ export interface StoredJob {
   readonly diedAtMs: number | null;
   /** The job's data as JSON. It is empty if the data is under `payload`. */
   readonly data: Uint8Array;
+  /** This is set if the header could not be read. It is not stored. */
+  readonly isDamaged?: true;
 }
 
 export const NO_DATA = new Uint8Array(0);
 
-/** Stands in for a value that another program has damaged. */
-export const UNREADABLE: StoredJob = {
+/** Stands in for a header that another program has damaged. */
+const UNREADABLE = {
   id: null,
   failed: 0,
   attempts: 1,
   backoffMs: 0,
   error: null,
   diedAtMs: null,
-  data: NO_DATA,
-};
+  isDamaged: true,
+} as const;
+
+/** Returns whether data may be stored in the entry, whose header grows when an attempt fails. */
+export function isInline(data: Uint8Array, { valueBytes }: { readonly valueBytes: number }): boolean {
+  return data.length <= Math.min(INLINE_BYTES_MAX, valueBytes - HEADER_BYTES_MAX);
+}
 
 export function encodeJob({ attempts, backoffMs, data, diedAtMs, error, failed, id }: StoredJob): Uint8Array {
   const header = JSON.stringify([id, failed, attempts, backoffMs, error, diedAtMs]);
@@ -122,7 +131,8 @@ export function decodeJob(value: Uint8Array): StoredJob {
   const [id, failed, attempts, backoffMs, error, diedAtMs] = fieldsOf(
     asBuffer(value).toString("utf8", 0, end),
   );
-  if (!isCount(failed) || !isCount(attempts) || !isCount(backoffMs)) return UNREADABLE;
+  const data = value.subarray(end + 1);
+  if (!isCount(failed) || !isCount(attempts) || !isCount(backoffMs)) return { ...UNREADABLE, data };
   return {
     id: typeof id === "string" ? id : null,
     failed,
@@ -130,7 +140,7 @@ export function decodeJob(value: Uint8Array): StoredJob {
     backoffMs,
     error: typeof error === "string" ? error : null,
     diedAtMs: isCount(diedAtMs) ? diedAtMs : null,
-    data: value.subarray(end + 1),
+    data,
   };
 }
 

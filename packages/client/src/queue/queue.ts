@@ -13,7 +13,7 @@ import { queueContext } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
 import { countJobs, listDeadJobs, purgeJobs, refreshWithin, removeJob, retryJob } from "./inspect.js";
 import type { DeadJob, QueueCounts } from "./inspect.js";
-import { INLINE_BYTES_MAX, NO_DATA, encodeJob, isEntryName } from "./layout.js";
+import { NO_DATA, encodeJob, isEntryName, isInline } from "./layout.js";
 import type { StoredJob } from "./layout.js";
 import { ADD_OPTIONS, JOB_OPTIONS, QUEUE_OPTIONS } from "./queue-options.js";
 import { toAmount, toDuration, toName, toQueueName } from "./queue-options.js";
@@ -60,9 +60,9 @@ export class Queue<Input = unknown, Output = Input> {
     // A stale reading is good enough to order a job that has no delay.
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0) await refreshWithin(this.#context, request);
     else this.#refreshSoon();
-    const { client, clock, layout } = this.#context;
+    const { client, clock, layout, limits } = this.#context;
     const id = clock.nameAfter(job.delayMs);
-    if (job.id === null && job.data.length <= INLINE_BYTES_MAX && (job.delayMs === 0 || clock.isFresh)) {
+    if (job.id === null && isInline(job.data, limits()) && (job.delayMs === 0 || clock.isFresh)) {
       // The job needs only its entry, whose name is new, so a plain put is enough.
       await client.put(layout.due + id, encodeJob(job), request);
       return { id, added: true };
@@ -148,7 +148,7 @@ export class Queue<Input = unknown, Output = Input> {
     const { data, delayMs } = job;
     const name = clock.nameAfter(delayMs);
     const id = job.id ?? name;
-    const isLarge = data.length > INLINE_BYTES_MAX;
+    const isLarge = !isInline(data, this.#context.limits());
     const writes = [put(layout.due + name, encodeJob(isLarge ? { ...job, data: NO_DATA } : job))];
     if (isLarge) writes.push(put(layout.payload + id, data));
     if (job.id !== null) writes.push(put(layout.job + id, name));

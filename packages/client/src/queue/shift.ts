@@ -19,6 +19,8 @@ export const RETRY_MS = { first: 50, last: 5_000 };
 const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
+/** Handlers that compute must leave the event loop enough turns to renew the lease. */
+const STARTING_MS_MAX = 20;
 const CLAIM_ENTRIES_MAX = 128;
 const CLAIM_BYTES_PER_ENTRY = 64;
 
@@ -48,7 +50,7 @@ export class Shift {
   readonly #running: Running;
   readonly #stop = new AbortController();
   readonly #holdings: Holdings;
-  /** The jobs that were claimed along with the end of other jobs, and start when those have ended. */
+  /** The jobs that have been won, and wait for their handlers to start. */
   readonly #next: JobRun[] = [];
   #view: View | null = null;
   #isFollowing = false;
@@ -160,11 +162,13 @@ export class Shift {
   }
 
   #startHandlers(): void {
-    const { runs } = this.#running;
-    // After the process has stood still, the lease may have expired before its timer has fired.
-    if (this.#next.length === 0 || this.#lease.remainingMs === 0) return;
-    for (const run of this.#next.splice(0, Math.max(0, this.#shared.concurrency - runs.size)))
-      void this.#run(run);
+    const { concurrency } = this.#shared;
+    const endMs = performance.now() + STARTING_MS_MAX;
+    // A handler may block the process for so long that the lease expires before its timer has fired.
+    while (this.#next.length > 0 && this.#running.runs.size < concurrency && this.#lease.remainingMs > 0) {
+      if (performance.now() > endMs) return this.wake();
+      void this.#run(this.#next.shift() as JobRun);
+    }
   }
 
   async #run(run: JobRun): Promise<void> {

@@ -93,7 +93,7 @@ export class Worker {
     this.#shift = shift;
     if (signal.aborted) shift.drain();
     await shift.ended;
-    // The lease holds no claim any more, so it does no harm if the revocation fails.
+    // The shift holds no job any more, so it does no harm if the revocation fails.
     if (shift.isDrained) await leaveLine(lease, {}).catch(() => {});
   }
 

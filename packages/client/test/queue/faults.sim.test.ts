@@ -39,6 +39,64 @@ describe("a work queue under faults (C15)", () => {
     ),
   );
 
+  it(
+    "buries a job whose data nearly fills a small value, and keeps the data behind a damaged header",
+    onOneNode(
+      async ({ client, jobs }) => {
+        const data = "x".repeat(988);
+        await jobs.add(data, { attempts: 2, backoffMs: 0 });
+        await client.put(
+          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`,
+          '[oops\n"kept"',
+        );
+        jobs.work(() => Promise.reject(new Error("no")), QUIET);
+        await reaches(jobs, { dead: 2 });
+        expect((await all(jobs.dead())).map((job) => job.data)).to.deep.equal(["kept", data]);
+      },
+      { maxValueBytes: 1_024 },
+    ),
+  );
+
+  it(
+    "does not let a job that kills its workers take its whole batch with it",
+    onOneNode(async ({ cluster, jobs }) => {
+      await Promise.all(Array.from({ length: 16 }, (_, at) => jobs.add(at, { attempts: 8 })));
+      const restart = async (): Promise<void> => {
+        const own = await cluster.connect();
+        const handler = async ({ data }: { data: unknown }): Promise<void> => {
+          if (data === 0) void own.close().then(restart);
+          await pause(1);
+        };
+        own.queue("jobs").work(handler, { concurrency: 16, ttlSeconds: 2, ...QUIET });
+      };
+      await restart();
+      await until(
+        "only dead jobs are left",
+        async () => {
+          const { active, delayed, waiting } = await jobs.counts();
+          return active + delayed + waiting === 0;
+        },
+        { limitMs: 600_000, everyMs: 1_000 },
+      );
+      expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal([0]);
+    }),
+  );
+
+  it(
+    "deletes a late copy of its own claim",
+    onOneNode(async ({ client, jobs }) => {
+      jobs.work(() => undefined);
+      const claimer = await until(
+        "the worker has started",
+        async () => (await storedKeys(client))[0] ?? null,
+      );
+      const late = `${claimer.replace("claimer/", "claim/")}/999`;
+      await client.put(`queues/jobs/v1/${late}`, "gone 1");
+      await jobs.add(0);
+      await until("the copy is deleted", async () => !(await storedKeys(client)).includes(late));
+    }),
+  );
+
   it("ends a job and closes its worker on a full disk", () => {
     // On a disk of 100 MiB, a node needs 50 MiB free for puts and 38 MiB for deletes.
     let freeMib = 90;

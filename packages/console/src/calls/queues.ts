@@ -42,7 +42,7 @@ const queues = defineCall({
     }),
 });
 
-/** Counts the jobs in each state. `isCut` names the counts that have stopped at the limit. */
+/** Counts the jobs in each state. `more` says that a count has stopped at its limit. */
 const queueCounts = defineCall({
   kind: "read",
   takes: { name: "key" },
@@ -66,12 +66,12 @@ const queueCounts = defineCall({
         const later = await count(layout.due + now, endOf(layout.due));
         const heldBack = await count(layout.delay, layout.delay + now);
         const dead = await count(layout.dead, endOf(layout.dead));
-        const active = await activeEntries(held, layout);
+        const { names: active, more } = await activeEntries(held, layout);
         const early = active.filter((entry) => entry >= now).length;
         return {
           waiting: { count: Math.max(0, due.count - heldBack.count - active.length + early), more: due.more },
           delayed: { count: later.count + heldBack.count - early, more: later.more || heldBack.more },
-          active: { count: active.length, more: false },
+          active: { count: active.length, more },
           dead,
         };
       } finally {
@@ -128,8 +128,9 @@ const retryJob = defineCall({
     const job = decodeJob(dead.value);
     const payloadKey = Buffer.from(layout.payload + id);
     if (
-      job.data.length === 0 &&
-      (await visitor.read(singleKey(payloadKey), ({ store }) => store.get(payloadKey))) === null
+      job.isDamaged === true ||
+      (job.data.length === 0 &&
+        (await visitor.read(singleKey(payloadKey), ({ store }) => store.get(payloadKey))) === null)
     )
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     const entry = entryName(0, Date.now() * 1_000, randomBytes(8).toString("hex"));
@@ -151,22 +152,22 @@ const retryJob = defineCall({
   },
 });
 
-/** Returns the names of the entries that a living worker has claimed and not yet ended. */
-async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout): Promise<string[]> {
-  const { entries } = await held.range({
-    range: rangeOf(layout.claim, endOf(layout.claim)),
-    maxBytes: PAGE_BYTES,
-  });
-  const versions = entries.flatMap(({ key, value }) => {
-    const shift = Buffer.from(key).toString().slice(layout.claim.length).split("/")[0];
-    return held.peek(Buffer.from(layout.claimer + shift)) === null ? [] : byteString(value).split("\n");
-  });
-  return [...new Set(versions)]
-    .filter(
-      (version) =>
-        version === `${nameOf(version)} ${held.peek(Buffer.from(layout.due + nameOf(version)))?.modRevision}`,
-    )
-    .map(nameOf);
+/** Returns the names of the entries that a living worker holds. The oldest claim that lists an entry holds it (C15). */
+async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout) {
+  const range = rangeOf(layout.claim, endOf(layout.claim));
+  const { entries, more } = await held.range({ range, maxBytes: PAGE_BYTES });
+  const isHolderAlive = new Map<string, boolean>();
+  for (const { key, value } of entries.toSorted((one, other) => other.createRevision - one.createRevision)) {
+    const [shift] = Buffer.from(key).toString().slice(layout.claim.length).split("/");
+    const isAlive = held.peek(Buffer.from(layout.claimer + shift)) !== null;
+    for (const version of byteString(value).split("\n")) isHolderAlive.set(version, isAlive);
+  }
+  const exists = (version: string): boolean =>
+    version === `${nameOf(version)} ${held.peek(Buffer.from(layout.due + nameOf(version)))?.modRevision}`;
+  const names = [...isHolderAlive].flatMap(([version, isAlive]) =>
+    isAlive && exists(version) ? nameOf(version) : [],
+  );
+  return { names, more };
 }
 
 function rangeOf(start: string, end: string): KeyRange {
