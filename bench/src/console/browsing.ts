@@ -24,12 +24,12 @@ export async function measureBrowsing(scene: Scene, keys: number): Promise<boole
   const [order, user] = [keyAt(late), keyAt(late + 3)];
   const steps = [
     ["the top level", "#/keys", "users/"],
-    ["a folder with half of the keys", "#/keys?prefix=orders/", "00000098"],
-    ["a page near its end", `#/keys?prefix=orders/&from=${order}`, keyAt(late + 98).slice(-8)],
+    ["a folder with half of the keys", "#/keys?prefix=orders/", "00000058"],
+    ["a page near its end", `#/keys?prefix=orders/&from=${order}`, keyAt(late + 58).slice(-8)],
     ["one key", `#/keys?prefix=orders/&from=${order}&key=${order}`, "Version 1"],
-    ["a hundred large folders", "#/keys?prefix=shops/", "49/"],
-    ["a folder of many small folders", `#/keys?prefix=users/&from=${user}`, keyAt(late + 199).slice(6, -4)],
-    ["a search with many matches", "#/keys?find=00", "orders/00000098"],
+    ["a hundred large folders", "#/keys?prefix=shops/", "29/"],
+    ["a folder of many small folders", `#/keys?prefix=users/&from=${user}`, keyAt(late + 119).slice(6, -4)],
+    ["a search with many matches", "#/keys?find=00", "orders/00000058"],
   ] as const;
   const page = await openPage(scene, "n2", "members");
   const callsMs: number[] = [];

@@ -6,7 +6,7 @@ import { keyAt, openPage, underLoad } from "./scene.js";
 import type { Scene } from "./scene.js";
 
 const SHARE_MAX = 0.03;
-const MS = { settling: 5_000, recording: 16_000, turn: 1_000 };
+const MS = { settling: 5_000, recording: 20_000, turn: 1_000 };
 const LOAD = { clients: 64, pauseMs: () => 0 };
 const KEY = `keys?prefix=orders/&key=${keyAt(0)}`;
 const VIEWS = ["", "", "", "", KEY, KEY, "streams?name=events", "queues", "leases", "members"];
@@ -29,6 +29,8 @@ export async function measureCost(scene: Scene, turns: number): Promise<boolean>
   const { name, pid } = await cluster.leader();
   const calls = await record(scene, name);
   log(`ten pages make ${((1_000 * calls.length) / MS.recording).toFixed(1)} calls a second`);
+  // The stream now differs from what its page knows, so every replayed call reads the records, as for a busy stream.
+  await client.stream("events").append([{ body: "later" }]);
   const agent = new Agent({ keepAlive: true });
   const costs = await underLoad(client, LOAD, async (load) => {
     const cost = async (work: Promise<unknown>): Promise<number> => {
@@ -37,22 +39,32 @@ export async function measureCost(scene: Scene, turns: number): Promise<boolean>
       return ((readProcessUse(pid)?.cpuSeconds ?? Number.NaN) - cpu) / (load.rounds - rounds);
     };
     await delay(MS.settling);
-    const pairs: { alone: number; watched: number }[] = [];
+    const shares = { ten: [] as number[], fifty: [] as number[] };
     for (let turn = 0; turn < turns; turn += 1) {
       if (turn % 20 === 0) log(`under load: turn ${turn} of ${turns}`);
+      const copy = (_: unknown, at: number) =>
+        replay(calls, ((turn + 3 * at) * MS.turn) % MS.recording, agent);
+      const ten = await cost(copy(null, 0));
       const alone = await cost(delay(MS.turn));
-      pairs.push({ alone, watched: await cost(replay(calls, (turn * MS.turn) % MS.recording, agent)) });
+      const fifty = await cost(Promise.all(Array.from({ length: 5 }, copy)));
+      shares.ten.push(Math.log(ten / alone));
+      shares.fifty.push(Math.log(fifty / alone) / 5);
     }
-    return pairs;
+    return shares;
   });
   agent.destroy();
-  const shares = costs.map(({ alone, watched }) => Math.log(watched / alone));
+  // The cost of ten pages is about as large as the noise, so the cost of fifty gives the more exact figure.
+  const [ten, fifth] = [estimate("ten pages", costs.ten), estimate("a fifth of fifty pages", costs.fifty)];
+  return fifth.share <= SHARE_MAX && ten.share - 2 * ten.error <= SHARE_MAX;
+}
+
+function estimate(what: string, shares: readonly number[]): { share: number; error: number } {
   const share = mean(shares);
-  const error = Math.sqrt(mean(shares.map((one) => (one - share) ** 2)) / turns);
+  const error = Math.sqrt(mean(shares.map((one) => (one - share) ** 2)) / shares.length);
   log(
-    `ten pages add ${(100 * share).toFixed(1)} % to the leader's time, with a standard error of ${(100 * error).toFixed(1)}`,
+    `${what}: ${(100 * share).toFixed(1)} % of the leader's time, with a standard error of ${(100 * error).toFixed(1)}`,
   );
-  return share <= SHARE_MAX;
+  return { share, error };
 }
 
 async function record(scene: Scene, node: string): Promise<RecordedCall[]> {
@@ -78,7 +90,7 @@ function replay(calls: readonly RecordedCall[], fromMs: number, agent: Agent): P
       })
         .on("error", reject)
         // The cluster's view asks only for the points since its last call.
-        .end(JSON.stringify("since" in given ? { since: Date.now() - MS.turn } : given));
+        .end(JSON.stringify("since" in given ? { since: Date.now() - 2 * MS.turn } : given));
     });
   const due = calls.filter(({ atMs }) => atMs >= fromMs && atMs < fromMs + MS.turn);
   return Promise.all([

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { log, option, runProgram } from "@raftkv/kit";
 import { findChromium, launchChromium } from "@raftkv/kit/browser";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
@@ -5,6 +6,8 @@ import { measureBrowsing } from "./browsing.js";
 import { measureCost } from "./cost.js";
 import { takePicture } from "./picture.js";
 import { fill } from "./scene.js";
+
+const SETTLING_MS = 20_000;
 
 interface Settings {
   readonly keys: number;
@@ -23,6 +26,8 @@ async function run({ keys, picture, turns }: Settings): Promise<boolean> {
     const scene = { browser, cluster, client: await cluster.connect() };
     if (picture !== null) return await takePicture(scene, picture);
     await fill(scene.client, keys);
+    log("waiting for the nodes to finish writing their tables");
+    await delay(SETTLING_MS);
     const isQuick = await measureBrowsing(scene, keys);
     return (await measureCost(scene, turns)) && isQuick;
   } finally {
@@ -37,7 +42,7 @@ process.exitCode = await runProgram({
 of browsing takes over 200 ms, or if the pages cost over 3 % of the node's processor time.`,
   options: {
     keys: option.integer("keys in the cluster", 1_000_000, 10_000),
-    turns: option.integer("pairs of seconds with and without pages", 96, 2),
+    turns: option.integer("turns of three seconds, with no, ten and fifty pages", 80, 2),
     picture: option.text("only write a picture of the cluster under load to this PNG file", null),
   },
   run,

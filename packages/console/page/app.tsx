@@ -22,7 +22,7 @@ const VIEWS = [
   { name: "members", title: "Members", View: Members },
 ];
 /** The session is checked at once whenever another call fails, so its own poll can be rare. */
-const SESSION = { everyMs: 8_000, timeoutMs: 4_000 };
+const SESSION = { everyMs: 10_000, timeoutMs: 4_000 };
 
 export function App() {
   const route = useRoute();

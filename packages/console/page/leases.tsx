@@ -6,7 +6,7 @@ import { countIn, hrefOf } from "./parts/route.js";
 import type { Params } from "./parts/route.js";
 import { Text } from "./parts/text.js";
 
-const POLLING = { everyMs: 2_000 };
+const POLLING = { everyMs: 3_000, isCostly: true };
 
 export function Leases({ params }: { params: Params }) {
   const from = countIn(params["locks"]);

@@ -123,7 +123,7 @@ function changeFor({ alive, leader, role, witness }: Member): keyof typeof CHANG
 }
 
 function Users() {
-  const loaded = useCall("users", {}, { everyMs: 5_000 });
+  const loaded = useCall("users", {}, { everyMs: 15_000 });
   const state = loaded.data && (
     <span class="muted">
       {loaded.data.enabled ? "Logins are required" : "Users are off: anybody may do everything"}

@@ -9,14 +9,14 @@ import { Escaped, Text } from "./parts/text.js";
 
 const STATES = { Waiting: "waiting", Active: "active", Delayed: "delayed", Dead: "dead" } as const;
 /** These reads pass the deleted keys of all finished jobs that the history still holds. */
-const POLLING = { everyMs: 2_000, isCostly: true };
+const POLLING = { everyMs: 4_000, isCostly: true };
 
 export function Queues({ params: { from = "", name } }: { params: Params }) {
   return name === undefined ? <QueueList from={from} /> : <Queue key={name} name={name} from={from} />;
 }
 
 function QueueList({ from }: { from: string }) {
-  const loaded = useLoad<Result<"queues">>(from, (signal) => queuesFrom(from, signal), 5_000, true);
+  const loaded = useLoad<Result<"queues">>(from, (signal) => queuesFrom(from, signal), 10_000, true);
   const headings = Object.keys(STATES).map((state) => `${state}|number count`);
   return (
     <Panel title="Queues">

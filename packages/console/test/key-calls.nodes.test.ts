@@ -202,7 +202,7 @@ describe("the console's calls for keys", () => {
       call("put", { key: "public/b", value: "", ...NEW }),
       call("remove", { key: "motd", modRevision: 1 }),
       call("removePrefix", { prefix: "team", revision: 99 }),
-      call("records", { name: "secret/events", before: 0 }),
+      call("records", { name: "secret/events", before: 0, known: "" }),
       call("record", { name: "secret/events", seq: 0 }),
       call("lag", { name: "team/events", key: "secret/a" }),
       call("queueCounts", { name: "secret" }),

@@ -20,7 +20,7 @@ describe("the console's calls for streams, queues and locks", () => {
     await stream.trim(3);
     const seen: string[] = [];
     for (let before = 0; seen.length === 0 || before > 3;) {
-      const { records } = await call("records", { name: "events", before });
+      const records = (await call("records", { name: "events", before, known: "" })).records ?? [];
       seen.push(...records.map(({ preview, seq }) => `${seq}=${preview}`));
       before = records.at(-1)?.seq ?? 0;
     }
@@ -29,7 +29,12 @@ describe("the console's calls for streams, queues and locks", () => {
       body: "50",
       headers: [["a", "b"]],
     });
-    for (const seq of [2, 120])
+    const { state: known } = await call("records", { name: "events", before: 0, known: "" });
+    const again = async () => (await call("records", { name: "events", before: 0, known })).records;
+    expect(await again(), "an unchanged stream is not read again").to.equal(null);
+    await stream.append([{ body: "new" }]);
+    expect((await again())?.[0]).to.include({ seq: 120, preview: "new" });
+    for (const seq of [2, 121])
       expect(await codeOf(call("record", { name: "events", seq }))).to.equal("NOT_FOUND");
   });
 
@@ -51,7 +56,7 @@ describe("the console's calls for streams, queues and locks", () => {
       await consuming;
       for (const body of ["2", "3", "4"]) await stream.append([{ body }]);
     }
-    const { stream } = await call("records", { name: "events", before: 0 });
+    const { stream } = await call("records", { name: "events", before: 0, known: "" });
     const { keys } = await call("findConsumers", { stream: stream?.id ?? 0, prefix: "", from: "" });
     expect(keys).to.deep.equal(["events-position"]);
     const lag = await call("lag", { name: "events", key: "events-position" });

@@ -8,7 +8,7 @@ import { MemberTable } from "./member-table.js";
 
 export type State = Result<"cluster">;
 
-const POLL_MS = 1_000;
+const POLL_MS = 2_000;
 const TIMEOUT_MS = 4_000;
 const EVENTS_SHOWN = 8;
 const SIGNS = { good: "✓", warn: "!", bad: "✕" };

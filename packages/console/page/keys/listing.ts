@@ -3,7 +3,8 @@ import type { Row } from "../../src/calls/key-lists.js";
 import { call, whileMounted } from "../parts/calls.js";
 import type { CallError } from "../parts/calls.js";
 
-const PAGE_ROWS = 50;
+/** This many rows fill a large screen. Each row that is a large folder costs the node a seek. */
+const PAGE_ROWS = 30;
 /** The page scans this many keys on its own for one search or one folder's count, and more only when asked. */
 const UNASKED = { searched: 1_000_000, counted: 50_000 };
 

@@ -88,7 +88,7 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
 }
 
 function Consumer({ name, position }: { name: string; position: string }) {
-  const { data: lag } = useCall("lag", { name, key: position }, { everyMs: 2_000 });
+  const { data: lag } = useCall("lag", { name, key: position }, { everyMs: 3_000, isCostly: true });
   return (
     <tr>
       <td class="mono cut">

@@ -1,4 +1,4 @@
-import { useCall } from "../parts/calls.js";
+import { call, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { counted, duration, number, size, time } from "../parts/format.js";
 import { Await, Empty, Facts, Pager, Panel, Table } from "../parts/notices.js";
@@ -11,7 +11,14 @@ import { Consumers } from "./consumers.js";
 export function Stream({ name, params }: { name: string; params: Params }) {
   const before = countIn(params["before"]);
   const seq = params["seq"] === undefined ? null : countIn(params["seq"]);
-  const loaded = useCall("records", { name, before }, { everyMs: before === 0 ? 1_000 : 5_000 });
+  const loaded = useLoad<Result<"records">>(
+    [name, before],
+    async (signal, previous) => {
+      const page = await call("records", { name, before, known: previous?.state ?? "" }, signal);
+      return { ...page, records: page.records ?? previous?.records ?? [] };
+    },
+    before === 0 ? 1_000 : 5_000,
+  );
   const stream = loaded.data?.stream ?? null;
   const here = { name, before: String(before === 0 ? (stream?.next ?? 0) : before) };
   const title = (
@@ -34,7 +41,8 @@ export function Stream({ name, params }: { name: string; params: Params }) {
     <div class={seq === null ? "split" : "split open"}>
       <Panel title={title} actions={toggle}>
         <Await of={loaded}>
-          {({ records }) => {
+          {(page) => {
+            const records = page.records ?? [];
             if (stream === null) return <Empty>This stream does not exist.</Empty>;
             const oldest = records.at(-1)?.seq ?? stream.first;
             return (

@@ -9,7 +9,7 @@ const SLASH = 0x2f;
 const ROWS_MAX = 200;
 const PREVIEW_BYTES = 120;
 /** Browsing skips the rest of a folder after one batch, so the batch is small. */
-const BATCH = { browsing: 64, scanning: 2_048 };
+const BATCH = { browsing: 32, scanning: 2_048 };
 
 export type Row =
   | { readonly kind: "key"; readonly key: string; readonly preview: string; readonly bytes: number }

@@ -17,6 +17,12 @@ interface StreamRecord extends StreamRecordBytes {
   readonly timestampMs: number;
 }
 
+export interface RecordsPage {
+  readonly stream: ReturnType<typeof shownStream> | null;
+  readonly state: string;
+  readonly records: { seq: number; timestampMs: number; bytes: number; preview: string }[] | null;
+}
+
 const streams = defineCall({
   kind: "read",
   takes: { prefix: "place", after: "place" },
@@ -33,14 +39,19 @@ const streams = defineCall({
     }),
 });
 
-/** Lists the newest records before the number `before`, or before the stream's end if that is 0. */
+/**
+ * Lists the newest records before the number `before`, or before the stream's end if that is 0. The records are null if
+ * the stream is still in the state `known`, which is the `state` of an earlier result.
+ */
 const records = defineCall({
   kind: "read",
-  takes: { name: "key", before: "count" },
-  run: (visitor, { before, name }) =>
-    visitor.read(chunkRange(name), async (view) => {
+  takes: { name: "key", before: "count", known: "text" },
+  run: (visitor, { before, known, name }) =>
+    visitor.read(chunkRange(name), async (view): Promise<RecordsPage> => {
       const stream = view.machine.streams.info(name);
-      if (stream === null) return { stream, records: [] };
+      if (stream === null) return { stream, state: "", records: [] };
+      const state = `${stream.id} ${stream.first} ${before === 0 ? stream.next : Math.min(before, stream.next)}`;
+      if (state === known) return { stream: shownStream(stream), state, records: null };
       const found = await recordsBefore(view, stream, before === 0 ? stream.next : before, PAGE);
       const rows = found.map(({ body, seq, timestampMs }) => ({
         seq,
@@ -48,7 +59,7 @@ const records = defineCall({
         bytes: body.length,
         preview: byteString(body.subarray(0, PREVIEW_BYTES)),
       }));
-      return { stream: shownStream(stream), records: rows };
+      return { stream: shownStream(stream), state, records: rows };
     }),
 });
 

@@ -8,9 +8,9 @@ import { membersOf } from "./members.js";
 import type { Member } from "./members.js";
 
 /** This is a little less than the pages' interval, so that a single page gets new figures at every poll. */
-const FRESH_MS = 950;
+const FRESH_MS = 1_900;
 /** A busy member may miss a deadline. Its last report stands in for this long, so that its row does not flicker. */
-const PATIENCE_MS = 2_500;
+const PATIENCE_MS = 3_000;
 /** A second is complete once every member's clock has passed it, and the clocks may differ by this much. */
 const SKEW_MS = 500;
 /** Each gathering repeats this many seconds of the one before. */
