@@ -20,7 +20,7 @@ async function run({ keys, picture, turns }: Settings): Promise<boolean> {
     log("skipped: this needs Linux and chromium (Debian: apt-get install chromium)");
     return true;
   }
-  const cluster = await startCluster({ ...AS_DEPLOYED, nodes: 3 });
+  const cluster = await startCluster({ ...AS_DEPLOYED, nodes: 3, settings: { historyKeepMs: "1h" } });
   const browser = await launchChromium();
   try {
     const scene = { browser, cluster, client: await cluster.connect() };
