@@ -34,9 +34,9 @@ export function Leases({ params }: { params: Params }) {
                   headings={[
                     "Name",
                     "Place|narrow",
-                    "Candidate's value|wide-only",
+                    "Value",
                     "Token|number narrow wide-only",
-                    "Lease|number fixed",
+                    "Lease|number narrow",
                   ]}
                 >
                   {page.locks.map((lock) => (
@@ -121,7 +121,7 @@ function Line({ isComplete, length, line, name }: Result<"locks">["locks"][numbe
               <span class="badge">waits</span>
             )}
           </td>
-          <td class="mono cut wide-only">
+          <td class="mono cut">
             <Text bytes={value} />
           </td>
           <td class="number muted wide-only">{token}</td>

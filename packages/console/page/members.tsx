@@ -72,7 +72,7 @@ function MemberList() {
               "Role",
               "Clients|wide-only",
               "Peers|wide-only",
-              "Entries behind|number wide-only",
+              "Lag|number wide-only",
               "|number action",
             ]}
           >
@@ -114,7 +114,7 @@ function MemberList() {
 
 function roleOf({ leader, role, witness }: Member): string {
   if (role !== "voter") return role === "learner" ? "learner" : "not started";
-  return leader ? "leader" : witness ? "witness" : "voter";
+  return leader ? "leader" : witness ? "witness" : "follower";
 }
 
 function changeFor({ alive, leader, role, witness }: Member): keyof typeof CHANGES | null {

@@ -1,8 +1,9 @@
+import { fromText, toLossyText } from "./parts/bytes.js";
 import { call, useAction, useCall, useLoad } from "./parts/calls.js";
 import type { Result } from "./parts/calls.js";
 import { counted, number, time } from "./parts/format.js";
-import { Await, Command, Empty, Facts, Pager, Panel, Problem, Table } from "./parts/notices.js";
-import { hrefOf } from "./parts/route.js";
+import { Await, Command, Empty, Facts, Pager, Panel, Problem, Table, onSubmit } from "./parts/notices.js";
+import { go, hrefOf } from "./parts/route.js";
 import type { Params } from "./parts/route.js";
 import { useSession } from "./parts/session.js";
 import { Escaped, Text } from "./parts/text.js";
@@ -11,15 +12,40 @@ const STATES = { Waiting: "waiting", Active: "active", Delayed: "delayed", Dead:
 /** These reads pass the deleted keys of all finished jobs that the history still holds. */
 const POLLING = { everyMs: 4_000, isCostly: true };
 
-export function Queues({ params: { from = "", name } }: { params: Params }) {
-  return name === undefined ? <QueueList from={from} /> : <Queue key={name} name={name} from={from} />;
+export function Queues({ params: { from = "", name, namespace = "" } }: { params: Params }) {
+  return name === undefined ? (
+    <QueueList namespace={namespace} from={from} />
+  ) : (
+    <Queue key={namespace + name} namespace={namespace} name={name} from={from} />
+  );
 }
 
-function QueueList({ from }: { from: string }) {
-  const loaded = useLoad<Result<"queues">>(from, (signal) => queuesFrom(from, signal), 10_000, true);
+function QueueList({ from, namespace }: { namespace: string; from: string }) {
+  const loaded = useLoad<Result<"queues">>(
+    [namespace, from],
+    (signal) => queuesFrom(namespace, from, signal),
+    10_000,
+    true,
+  );
+  const chooser = (
+    <form
+      role="search"
+      onSubmit={onSubmit((fields) => go("queues", { namespace: fromText(fields["namespace"] ?? "") }))}
+    >
+      <input
+        key={namespace}
+        name="namespace"
+        type="search"
+        defaultValue={toLossyText(namespace)}
+        aria-label="Namespace"
+        placeholder="Namespace, such as shop/"
+        spellcheck={false}
+      />
+    </form>
+  );
   const headings = Object.keys(STATES).map((state) => `${state}|number count`);
   return (
-    <Panel title="Queues">
+    <Panel title="Queues" actions={chooser}>
       <Await of={loaded}>
         {({ names, next }) => (
           <>
@@ -30,13 +56,13 @@ function QueueList({ from }: { from: string }) {
             ) : (
               <Table headings={["Name", ...headings]}>
                 {names.map((name) => (
-                  <QueueRow key={name} name={name} />
+                  <QueueRow key={name} namespace={namespace} name={name} />
                 ))}
               </Table>
             )}
             <Pager
-              first={from === "" ? null : hrefOf("queues")}
-              next={next === null ? null : hrefOf("queues", { from: next })}
+              first={from === "" ? null : hrefOf("queues", { namespace })}
+              next={next === null ? null : hrefOf("queues", { namespace, from: next })}
             />
           </>
         )}
@@ -46,13 +72,13 @@ function QueueList({ from }: { from: string }) {
 }
 
 /** A call may run out of time among deleted keys before it has filled a page. */
-async function queuesFrom(from: string, signal: AbortSignal): Promise<Result<"queues">> {
-  const page = await call("queues", { from }, signal);
-  return page.names.length > 0 || page.next === null ? page : queuesFrom(page.next, signal);
+async function queuesFrom(namespace: string, from: string, signal: AbortSignal): Promise<Result<"queues">> {
+  const page = await call("queues", { namespace, from }, signal);
+  return page.names.length > 0 || page.next === null ? page : queuesFrom(namespace, page.next, signal);
 }
 
-function useCounts(name: string) {
-  const { data, error, reload } = useCall("queueCounts", { name }, POLLING);
+function useCounts(namespace: string, name: string) {
+  const { data, error, reload } = useCall("queueCounts", { namespace, name }, POLLING);
   const counts = Object.entries(STATES).map(([title, state]) => {
     const found = data?.[state];
     const text =
@@ -65,15 +91,15 @@ function useCounts(name: string) {
   return { counts, reload };
 }
 
-function QueueRow({ name }: { name: string }) {
+function QueueRow({ name, namespace }: { namespace: string; name: string }) {
   return (
     <tr>
       <td class="mono cut">
-        <a href={hrefOf("queues", { name })}>
+        <a href={hrefOf("queues", { namespace, name })}>
           <Text bytes={name} />
         </a>
       </td>
-      {useCounts(name).counts.map(([title, count]) => (
+      {useCounts(namespace, name).counts.map(([title, count]) => (
         <td key={title} class="number">
           {count}
         </td>
@@ -82,17 +108,17 @@ function QueueRow({ name }: { name: string }) {
   );
 }
 
-function Queue({ from, name }: { name: string; from: string }) {
+function Queue({ from, name, namespace }: { namespace: string; name: string; from: string }) {
   const { isReadOnly } = useSession();
-  const { counts, reload } = useCounts(name);
-  const loaded = useCall("deadJobs", { name, from }, POLLING);
+  const { counts, reload } = useCounts(namespace, name);
+  const loaded = useCall("deadJobs", { namespace, name, from }, POLLING);
   const { error, isBusy, run } = useAction();
   const mayRetry = loaded.data?.mayRetry === true && !isReadOnly;
   const retry = (id: string): void =>
-    run(() => call("retryJob", { name, id }).finally(() => (loaded.reload(), reload())));
+    run(() => call("retryJob", { namespace, name, id }).finally(() => (loaded.reload(), reload())));
   const title = (
     <span class="path">
-      <a href={hrefOf("queues")}>Queues</a>
+      <a href={hrefOf("queues", { namespace })}>Queues</a>
       <span class="mono">
         <Text bytes={name} />
       </span>
@@ -111,7 +137,7 @@ function Queue({ from, name }: { name: string; from: string }) {
               {jobs.map((job) => (
                 <div key={job.id} class="job">
                   <div class="grow">
-                    <h3 class="mono">
+                    <h3 class="mono muted">
                       <Text bytes={job.id} />
                     </h3>
                     <p class="error">
@@ -133,8 +159,8 @@ function Queue({ from, name }: { name: string; from: string }) {
                 </div>
               ))}
               <Pager
-                first={from === "" ? null : hrefOf("queues", { name })}
-                next={next === null ? null : hrefOf("queues", { name, from: next })}
+                first={from === "" ? null : hrefOf("queues", { namespace, name })}
+                next={next === null ? null : hrefOf("queues", { namespace, name, from: next })}
               />
             </>
           )}

@@ -65,9 +65,9 @@ describe("the console's calls for streams, queues and locks", () => {
       .and.deep.equal(await client.stream("events").lag("events-position"));
   });
 
-  it("counts jobs as the client does, and retries a dead job so that a worker runs it with its data", async () => {
+  it("counts the jobs of a namespace as the client does, and retries a dead job so that a worker runs it with its data", async () => {
     const cluster = await startConsole();
-    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    const [client, call] = [(await cluster.connect()).namespace("shop/"), await visit(cluster)];
     const mail = client.queue("mail");
     await Promise.all([
       client.queue("mail2").add(0),
@@ -84,22 +84,23 @@ describe("the console's calls for streams, queues and locks", () => {
     const done: unknown[] = [];
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
     await until("a job is active", async () => (await mail.counts()).active === 1);
-    expect((await call("queues", { from: "" })).names).to.deep.equal(["mail", "mail2"]);
-    const counts = Object.entries(await call("queueCounts", { name: "mail" })).map(([state, { count }]) => [
-      state,
-      count,
-    ]);
+    expect((await call("queues", { namespace: "shop/", from: "" })).names).to.deep.equal(["mail", "mail2"]);
+    const counts = Object.entries(await call("queueCounts", { namespace: "shop/", name: "mail" })).map(
+      ([state, { count }]) => [state, count],
+    );
     expect(Object.fromEntries(counts))
       .to.deep.equal({ waiting: 3, active: 1, delayed: 1, dead: 2 })
       .and.deep.equal(await mail.counts());
     expect((await call("locks", { from: 0 })).locks, "a worker is not a lock").to.deep.equal([]);
-    const { jobs } = await call("deadJobs", { name: "mail", from: "" });
+    const { jobs } = await call("deadJobs", { namespace: "shop/", name: "mail", from: "" });
     expect(jobs.map((job) => [job.id, job.error, job.failed, job.bytes])).to.deep.equal([
       [id, "no route", 1, 7],
       ["large", "no route", 1, 5_002],
     ]);
-    for (const job of jobs) await call("retryJob", { name: "mail", id: job.id });
-    expect(await codeOf(call("retryJob", { name: "mail", id }))).to.equal("JOB_NOT_FOUND");
+    for (const job of jobs) await call("retryJob", { namespace: "shop/", name: "mail", id: job.id });
+    expect(await codeOf(call("retryJob", { namespace: "shop/", name: "mail", id }))).to.equal(
+      "JOB_NOT_FOUND",
+    );
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
     await until("both jobs are done", () => done.length === 2);
     expect(done).to.have.members(["small", large]);
@@ -109,7 +110,7 @@ describe("the console's calls for streams, queues and locks", () => {
     const cluster = await startConsole({ settings: PATIENT });
     const [client, call] = [await cluster.connect(), await visit(cluster)];
     await client.put("queues/q/v1/dead/1", "not a job");
-    expect(await codeOf(call("retryJob", { name: "q", id: "1" }))).to.equal("INVALID_VALUE");
+    expect(await codeOf(call("retryJob", { namespace: "", name: "q", id: "1" }))).to.equal("INVALID_VALUE");
     const { listenPeer } = await cluster.prepareToJoin("n2");
     await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, learner: true });
     await cluster.start("n2");

@@ -133,6 +133,9 @@ describeInBrowser("the console's views", () => {
       "team/",
     ]);
     expect(await page.getByRole("button", { name: "Edit" }).count()).to.equal(0);
+    await page.goto(urlOf(cluster, "#/keys?prefix=public/"));
+    await see(page, "value of public/a");
+    expect(await page.getByText(/New key|Delete all/).count()).to.equal(0);
     await page.goto(urlOf(cluster, "#/keys?key=team/a"));
     await page.getByRole("button", { name: "Edit" }).waitFor();
     await page.goto(urlOf(cluster, "#/keys?key=secret/a"));
@@ -179,6 +182,12 @@ describeInBrowser("the console's views", () => {
       "00ff",
     ]);
     expect(JSON.stringify(await copy.timeToLive("a/größe"))).to.match(/\d{4}/);
+    // Back leaves the prefix, so the question must not stay and come to mean another one.
+    await page.goto(urlOf(cluster, "#/keys?prefix=a/g"));
+    await press(page, "Delete all…");
+    await see(page, "Delete 1 key?");
+    await page.goBack();
+    await page.locator("dialog").waitFor({ state: "detached" });
     await press(page, "Delete all…");
     await press(page, "Delete 2 keys");
     await see(page, "There are no keys under this prefix");

@@ -33,8 +33,9 @@ export class Layout {
   /** The keys that workers watch. The range leaves out the payloads. */
   readonly watched: { readonly start: string; readonly end: string };
 
-  constructor(name: string) {
-    const root = `${QUEUES_PREFIX}${name}/${VERSION}/`;
+  /** `namespace` is only for readers that see whole keys. A namespaced client adds its prefix by itself. */
+  constructor(name: string, namespace = "") {
+    const root = `${namespace}${QUEUES_PREFIX}${name}/${VERSION}/`;
     this.claim = `${root}claim/`;
     this.claimer = `${root}claimer/`;
     this.dead = `${root}dead/`;

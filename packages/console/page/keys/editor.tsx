@@ -1,5 +1,5 @@
-import { useState } from "preact/hooks";
-import { fromHex, fromText, toHex, toText } from "../parts/bytes.js";
+import { useMemo, useState } from "preact/hooks";
+import { fromHex, fromText, indentedJson, toHex, toText } from "../parts/bytes.js";
 import { CallError, call, useAction } from "../parts/calls.js";
 import { Panel, Problem, onSubmit } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
@@ -62,6 +62,10 @@ function valueOf(draft: Draft): string {
   return value;
 }
 
+function isJson(bytes: string | null): boolean {
+  return indentedJson(toText(bytes ?? "") ?? "") !== null;
+}
+
 function ValueField({
   draft,
   isBusy,
@@ -74,6 +78,7 @@ function ValueField({
   const { isHex, text } = contentOf(draft);
   const bytes = isHex ? fromHex(text) : valueOf(draft);
   const other = bytes === null ? null : isHex ? editableText(bytes) : toHex(bytes);
+  const wasJson = useMemo(() => isJson(draft.base.value), [draft.base.value]);
   const toggled = { ...draft, isHex: !isHex, text: other };
   return (
     <>
@@ -96,6 +101,11 @@ function ValueField({
         />
         Edit as bytes
       </label>
+      {wasJson && (
+        <p class="muted" role="status">
+          {isJson(bytes) ? "The value is JSON." : "The value is no longer valid JSON."}
+        </p>
+      )}
     </>
   );
 }

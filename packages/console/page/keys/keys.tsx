@@ -16,10 +16,12 @@ export function Keys({ params }: { params: Params }) {
   const { find = "", from = "", key, prefix = "" } = params;
   const { isReadOnly, isRoot } = useSession();
   const [round, setRound] = useState(0);
-  const [asking, ask] = useState<"delete" | "export" | null>(null);
+  const [asking, ask] = useState<{ readonly about: "delete" | "export"; readonly prefix: string } | null>(
+    null,
+  );
   const reload = (): void => setRound((count) => count + 1);
   const text = toLossyText(find);
-  const { countAll, error, isDone, next, rows, searched } = useListing({ prefix, from, text }, round);
+  const { countAll, error, isDone, may, next, rows, searched } = useListing({ prefix, from, text }, round);
   const here = { prefix, find, from };
   const isNew = params["new"] !== undefined && !isReadOnly;
   const closed = hrefOf("keys", here);
@@ -35,9 +37,11 @@ export function Keys({ params }: { params: Params }) {
         <div class="bar">
           <Path prefix={prefix} />
           <button onClick={reload}>Refresh</button>
-          <button onClick={() => ask("export")}>Export…</button>
-          {!isReadOnly && prefix !== "" && <button onClick={() => ask("delete")}>Delete all…</button>}
-          {!isReadOnly && (
+          <button onClick={() => ask({ about: "export", prefix })}>Export…</button>
+          {!isReadOnly && (isRoot || may.remove) && prefix !== "" && (
+            <button onClick={() => ask({ about: "delete", prefix })}>Delete all…</button>
+          )}
+          {!isReadOnly && (isRoot || may.create) && (
             <a class="button primary" href={hrefOf("keys", { ...here, new: "1" })}>
               New key
             </a>
@@ -55,7 +59,7 @@ export function Keys({ params }: { params: Params }) {
             type="search"
             defaultValue={text}
             aria-label="Part of a key"
-            placeholder="Any part of a key ( / )"
+            placeholder="Any part of a key"
             spellcheck={false}
           />
           <button>Search</button>
@@ -110,8 +114,10 @@ export function Keys({ params }: { params: Params }) {
           onChanged={reload}
         />
       )}
-      {asking === "delete" && <DeletePrefix prefix={prefix} onClose={() => (ask(null), reload())} />}
-      {asking === "export" && <ExportPrefix prefix={prefix} onClose={() => ask(null)} />}
+      {asking?.about === "delete" && (
+        <DeletePrefix prefix={asking.prefix} onClose={() => (ask(null), reload())} />
+      )}
+      {asking?.about === "export" && <ExportPrefix prefix={asking.prefix} onClose={() => ask(null)} />}
     </div>
   );
 }

@@ -18,12 +18,20 @@ export interface Place {
 export interface Listing {
   readonly rows: readonly Row[];
   readonly next: string | null;
+  readonly may: { readonly create: boolean; readonly remove: boolean };
   readonly searched: number;
   readonly isDone: boolean;
   readonly error: CallError | null;
 }
 
-const EMPTY: Listing = { rows: [], next: null, searched: 0, isDone: false, error: null };
+const EMPTY: Listing = {
+  rows: [],
+  next: null,
+  may: { create: false, remove: false },
+  searched: 0,
+  isDone: false,
+  error: null,
+};
 
 /** Fills one page step by step, and then counts its folders. A new `round` loads the same page again. */
 export function useListing(place: Place, round: number) {
@@ -60,7 +68,7 @@ export function useListing(place: Place, round: number) {
                 : await call("search", given, signal);
             const [rows, searched] = [[...listing.rows, ...step.rows], listing.searched + step.searched];
             const isDone = step.next === null || rows.length >= PAGE_ROWS || searched >= UNASKED.searched;
-            show({ rows, searched, next: step.next, isDone });
+            show({ rows, searched, next: step.next, may: step.may, isDone });
           }
           for (const row of listing.rows) await countOn(row, UNASKED.counted);
         } catch (error) {

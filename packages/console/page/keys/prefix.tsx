@@ -27,7 +27,14 @@ export function DeletePrefix({ onClose, prefix }: PrefixProps) {
     return at;
   });
   const remove = async (): Promise<void> => {
-    if ((await call("removePrefix", { prefix, revision: revision ?? 0 })).isDone) return;
+    const { isDone } = await call("removePrefix", { prefix, revision: revision ?? 0 }).catch(
+      (refusal: CallError) => {
+        const advice =
+          "These are too many keys for one transaction. Delete smaller prefixes, or use raftkv kv del with --prefix.";
+        throw refusal.code === "TOO_LARGE" ? new CallError(refusal.code, advice) : refusal;
+      },
+    );
+    if (isDone) return;
     throw new CallError(
       "CONFLICT",
       "A key under this prefix has been written since the count, so nothing was deleted. Cancel, and ask again.",

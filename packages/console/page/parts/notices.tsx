@@ -13,6 +13,7 @@ export function Problem({ error, isChange = false }: { error: CallError | null; 
     <p class="notice bad" role="alert">
       <Escaped text={error.message} />{" "}
       {isChange && UNKNOWN.includes(error.code) && "The change may have been made all the same. "}
+      {error.code === "UNAVAILABLE" && "The Cluster view says what is wrong. "}
       <code>{error.code}</code>
     </p>
   );
@@ -158,8 +159,13 @@ export interface Question {
 export function Confirm({ act, children, isDangerous = false, onClose, title, verb }: Question) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { error, isBusy, run } = useAction();
-  useEffect(() => dialog.current?.showModal(), []);
   const close = (): void => dialog.current?.close();
+  useEffect(() => {
+    dialog.current?.showModal();
+    // A question is about the view behind it, so it ends when the browser's Back leaves that view.
+    addEventListener("hashchange", close);
+    return () => removeEventListener("hashchange", close);
+  }, []);
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="question">
       <h2 id="question">{title}</h2>
@@ -170,7 +176,7 @@ export function Confirm({ act, children, isDangerous = false, onClose, title, ve
         <button onClick={close} autofocus>
           Cancel
         </button>
-        {verb !== null && (
+        {verb !== null && error?.code !== "CONFLICT" && (
           <button
             class={isDangerous ? "danger" : "primary"}
             disabled={isBusy}

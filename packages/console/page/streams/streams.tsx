@@ -29,7 +29,7 @@ function StreamList({ params: { after = "", prefix = "" } }: { params: Params })
         type="search"
         defaultValue={toLossyText(prefix)}
         aria-label="Beginning of a name"
-        placeholder="Beginning of a name ( / )"
+        placeholder="Beginning of a name"
         spellcheck={false}
       />
     </form>

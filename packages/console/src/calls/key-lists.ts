@@ -23,14 +23,14 @@ const browse = defineCall({
   run: (visitor, { from, limit, prefix }) =>
     visitor.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
-      const rows: Row[] = [];
+      const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
       for await (const entries of scan.batches()) {
         for (const { key } of entries) {
           const slash = key.indexOf(SLASH, prefix.length);
           const name = byteString(slash === -1 ? key : key.subarray(0, slash + 1));
           const last = rows.at(-1);
           if (last?.kind === "folder" && last.key === name) last.count += 1;
-          else if (isFull(rows, limit, scan)) return { rows, next: name };
+          else if (isFull(rows, limit, scan)) return { may, rows, next: name };
           else
             rows.push(slash === -1 ? keyRow(view, key) : { kind: "folder", key: name, count: 1, next: null });
         }
@@ -39,7 +39,7 @@ const browse = defineCall({
         last.next = cursor;
         scan.moveTo(prefixRange(Buffer.from(last.key, "latin1")).end);
       }
-      return { rows, next: scan.cursor };
+      return { may, rows, next: scan.cursor };
     }),
 });
 
@@ -52,18 +52,18 @@ const search = defineCall({
       const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
       const wanted = text.normalize().toLowerCase();
       const decoder = new TextDecoder();
-      const rows: Row[] = [];
+      const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
       let searched = 0;
       for await (const entries of scan.batches()) {
         for (const { key } of entries) {
           if (decoder.decode(key).normalize().toLowerCase().includes(wanted)) {
-            if (isFull(rows, limit, scan)) return { rows, searched, next: byteString(key) };
+            if (isFull(rows, limit, scan)) return { may, rows, searched, next: byteString(key) };
             rows.push(keyRow(view, key));
           }
           searched += 1;
         }
       }
-      return { rows, searched, next: scan.cursor };
+      return { may, rows, searched, next: scan.cursor };
     }),
 });
 
@@ -98,6 +98,12 @@ const exportPage = defineCall({
       return { entries, revision: scan.revision, next: scan.cursor };
     }),
 });
+
+/** The page offers only the changes that can succeed. */
+function rightsUnder({ rights: { writable } }: View, prefix: Buffer): { create: boolean; remove: boolean } {
+  const range = prefixRange(prefix);
+  return { create: writable.firstPartOf(range) !== null, remove: writable.covers(range) };
+}
 
 /** Every step returns at least one row, so that the page always gets further. */
 function isFull(rows: readonly Row[], limit: number, scan: Scan): boolean {

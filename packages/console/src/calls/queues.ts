@@ -26,14 +26,21 @@ const QUEUE_KEY = /^queues\/([^/]+)\/v1\//;
 
 const queues = defineCall({
   kind: "read",
-  takes: { from: "place" },
-  run: (visitor, { from }) =>
+  takes: { namespace: "place", from: "place" },
+  run: (visitor, { from, namespace }) =>
     visitor.read("login", async (view) => {
-      const scan = new Scan(view, { prefix: Buffer.from(QUEUES_PREFIX), from, batch: 16 });
+      const scan = new Scan(view, {
+        prefix: Buffer.concat([namespace, Buffer.from(QUEUES_PREFIX)]),
+        from,
+        batch: 16,
+      });
       const names: string[] = [];
       for await (const entries of scan.batches()) {
-        const [root, name] = entries.flatMap(({ key }) => QUEUE_KEY.exec(byteString(key)) ?? []);
-        if (root === undefined || name === undefined) continue;
+        const [found, name] = entries.flatMap(
+          ({ key }) => QUEUE_KEY.exec(byteString(key).slice(namespace.length)) ?? [],
+        );
+        if (found === undefined || name === undefined) continue;
+        const root = byteString(namespace) + found;
         if (names.length === PAGE) return { names, next: root };
         names.push(name);
         scan.moveTo(prefixRange(Buffer.from(root, "latin1")).end);
@@ -45,9 +52,9 @@ const queues = defineCall({
 /** Counts the jobs in each state. `more` says that a count has stopped at its limit. */
 const queueCounts = defineCall({
   kind: "read",
-  takes: { name: "key" },
-  run(visitor, { name }) {
-    const layout = new Layout(name.toString());
+  takes: { namespace: "place", name: "key" },
+  run(visitor, { name, namespace }) {
+    const layout = new Layout(name.toString(), namespace.toString());
     return visitor.read(rangeOf(layout.claim, endOf(layout.due)), async (view) => {
       const held = view.store.hold(view.store.revision);
       const count = async (start: string, end: string) => {
@@ -83,9 +90,9 @@ const queueCounts = defineCall({
 
 const deadJobs = defineCall({
   kind: "read",
-  takes: { name: "key", from: "place" },
-  run(visitor, { from, name }) {
-    const layout = new Layout(name.toString());
+  takes: { namespace: "place", name: "key", from: "place" },
+  run(visitor, { from, name, namespace }) {
+    const layout = new Layout(name.toString(), namespace.toString());
     const whole = rangeOf(layout.dead, endOf(layout.dead));
     return visitor.read(whole, async ({ rights, store }) => {
       const range = { start: Buffer.concat([whole.start, from]), end: whole.end };
@@ -118,9 +125,9 @@ const deadJobs = defineCall({
 /** Gives a dead job all its attempts again, as `Queue.retry` does. Time 0 is due by every worker's clock. */
 const retryJob = defineCall({
   kind: "write",
-  takes: { name: "key", id: "key" },
+  takes: { namespace: "place", name: "key", id: "key" },
   async run(visitor, given) {
-    const [layout, id] = [new Layout(given.name.toString()), given.id.toString()];
+    const [layout, id] = [new Layout(given.name.toString(), given.namespace.toString()), given.id.toString()];
     const [deadKey, jobKey] = [Buffer.from(layout.dead + id), Buffer.from(layout.job + id)];
     const range = singleKey(deadKey);
     const dead = await visitor.read(range, ({ store }) => store.get(deadKey));

@@ -12,6 +12,9 @@ const CHUNKS_BYTES = 2 * 1024 * 1024;
 /** A consumer's position is a short JSON object with this beginning (docs/reference/streams.md). */
 const POSITION = { start: Buffer.from('{"next":'), bytesMax: 512 };
 
+/** Every work queue has such a stream, whose empty records only tell its clients the time. */
+const QUEUE_CLOCK = /queues\/[^/]+\/v1\/time$/;
+
 interface StreamRecord extends StreamRecordBytes {
   readonly seq: number;
   readonly timestampMs: number;
@@ -28,7 +31,8 @@ const streams = defineCall({
   takes: { prefix: "place", after: "place" },
   run: (visitor, { after, prefix }) =>
     visitor.read("login", ({ machine, rights }) => {
-      const isShown = (name: Uint8Array): boolean => rights.toReadStream(name) === null;
+      const isShown = (name: Uint8Array): boolean =>
+        rights.toReadStream(name) === null && !QUEUE_CLOCK.test(byteString(name));
       const page = machine.streams.list({
         prefix,
         after: after.length === 0 ? null : after,
