@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { firstDamaged, inventoryOf, readRecord, writeRecord } from "./checkout/inventory.mjs";
 import { STATE, runUnderLock } from "./checkout/lock.mjs";
@@ -106,7 +106,7 @@ async function bundle() {
   if (record?.hash === hash && firstDamaged(record.files) === null) return 0;
   rmSync(BUNDLE_RECORD, { force: true });
   const code = await withProgress("bundling", () => runUnderLock(process.execPath, [BUNDLER]));
-  const page = () => inventoryOf(dirname(PAGE), (path) => !path.endsWith(PAGE));
+  const page = () => (existsSync(PAGE) ? { [PAGE]: statSync(PAGE).size } : {});
   if (code === 0)
     writeRecord(BUNDLE_RECORD, { hash, files: { ...inventoryOf(BUNDLE, () => false), ...page() } });
   return code;

@@ -157,7 +157,7 @@ async function bundlePage() {
   renameSync(`${PAGE}.new`, PAGE);
 }
 
-await bundlePage();
+if (pageFiles().length > 0) await bundlePage();
 const chunks = (
   await Promise.all([
     chunksOf("command", MAIN, [MAIN], []),

@@ -1,7 +1,7 @@
 // `npm run pack -- DIR` writes the tarball of `raftkv`, and one for each package that it consists of.
-import { cpSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
-import { BUNDLE, PAGE } from "../build.mjs";
+import { BUNDLE, PAGE, PAGE_SOURCES } from "../build.mjs";
 import { withLock } from "../checkout/lock.mjs";
 import { makeReady } from "../checkout/ready.mjs";
 import { findPnpm, manifestOf } from "../install.mjs";
@@ -37,7 +37,8 @@ export function tarballProblems(manifest, files) {
 /** Lays out the package `raftkv` in the folder `to`, from the compiled checkout in `root`. */
 export function layOut(root, to) {
   const files = partsIn(root).flatMap((part) => [join(part.folder, "package.json"), ...codeFiles(part)]);
-  for (const file of [...files, ...[BUNDLE, PAGE, "README.md", "LICENSE"].map((path) => join(root, path))])
+  const page = existsSync(join(root, PAGE_SOURCES)) ? [PAGE] : [];
+  for (const file of [...files, ...[BUNDLE, ...page, "README.md", "LICENSE"].map((path) => join(root, path))])
     cpSync(file, join(to, relative(root, file)), { recursive: true });
   const fields = Object.entries(manifestOf(root)).filter(([field]) => !NOT_PACKED.includes(field));
   writeFileSync(join(to, "package.json"), `${JSON.stringify(Object.fromEntries(fields), null, 2)}\n`);
