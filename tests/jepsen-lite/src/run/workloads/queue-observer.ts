@@ -52,8 +52,12 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
         continue;
       }
       // The holder is dead, so the job can only return or die, and its attempt counts.
-      const deadKey = ENTRIES.replace(/due\/$/, "dead/") + (id ?? key.slice(ENTRIES.length));
-      const after = kv ?? changed.get(deadKey) ?? fail("ends an attempt that has no claim any more");
+      const name = id ?? key.slice(ENTRIES.length);
+      const deadKey = ENTRIES.replace(/due\/$/, "dead/") + name;
+      const later = [...changed.values()].find(
+        (one) => one?.key.startsWith(ENTRIES) === true && headerOf(one)[0] === name,
+      );
+      const after = kv ?? changed.get(deadKey) ?? later ?? fail("ends an attempt that has no claim any more");
       if (headerOf(after)[1] !== failed + 1) fail("does not count the attempt of a dead worker");
     }
   }
