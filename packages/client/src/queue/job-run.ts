@@ -12,7 +12,7 @@ import { isOutage } from "./batcher.js";
 import type { Batcher } from "./batcher.js";
 import { found } from "./context.js";
 import type { QueueContext } from "./context.js";
-import { damagedJob, decodeJob, encodeJob, errorText } from "./layout.js";
+import { NO_DATA, damagedJob, decodeJob, encodeJob, errorText } from "./layout.js";
 import type { Entry, StoredJob } from "./layout.js";
 import type { Job, JobHandler, WorkerErrorListener } from "./queue-options.js";
 
@@ -186,9 +186,9 @@ export class JobRun {
     const moved = { ...this.#job, ...outcome, id: this.#id, failed: this.#attempt };
     const store = (job: StoredJob) => this.#end([del(this.#key), put(key, encodeJob(job)), ...writes]);
     const result = await store(moved).catch((refusal: unknown) => {
-      // The cluster's limit for a value leaves no room for the error.
+      // The cluster's limit for a value leaves no room for the error, nor for the remains of a damaged entry.
       if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE")
-        return store({ ...moved, error: null });
+        return store({ ...moved, error: null, data: moved.isDamaged === true ? NO_DATA : moved.data });
       throw refusal;
     });
     return result === "committed";

@@ -49,9 +49,13 @@ describe("a work queue under faults (C15)", () => {
           `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`,
           '[oops\n"kept"',
         );
+        await client.put(
+          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"1".repeat(16)}`,
+          "?".repeat(1_024),
+        );
         jobs.work(() => Promise.reject(new Error("no")), QUIET);
-        await reaches(jobs, { dead: 2 });
-        expect((await all(jobs.dead())).map((job) => job.data)).to.deep.equal(["kept", data]);
+        await reaches(jobs, { dead: 3 });
+        expect((await all(jobs.dead())).map((job) => job.data)).to.deep.equal(["kept", undefined, data]);
       },
       { maxValueBytes: 1_024 },
     ),
