@@ -38,6 +38,10 @@ export function App() {
   if (data?.state === "admitted") kept.current = data;
   const session = kept.current;
   const isStranger = data?.state === "stranger";
+  useEffect(() => {
+    // An open question would keep the keyboard and the mouse from the login.
+    if (isStranger) document.querySelector("dialog")?.close();
+  }, [isStranger]);
   const view = route.view === "" ? VIEWS[0] : VIEWS.find(({ name }) => name === route.view);
   const title = `${view?.title ?? "Not found"} · ${session?.node ?? "raftkv"}`;
   useEffect(() => void (document.title = title), [title]);

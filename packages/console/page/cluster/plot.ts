@@ -110,7 +110,7 @@ export class Plot {
         if (!(x >= bbox.left && x <= bbox.left + bbox.width)) continue;
         for (let y = bbox.top - 2 * pixel; y < bbox.top + bbox.height; y += 5 * pixel)
           ctx.fillRect(x, y, pixel, 2 * pixel);
-        const left = Math.min(x - width / 2, ctx.canvas.width - width - 4 * pixel);
+        const left = Math.min(Math.max(x - width / 2, bbox.left), ctx.canvas.width - width - 4 * pixel);
         if (labels.some(([from, to]) => left < to && left + width > from)) continue;
         labels.push([left - 6 * pixel, left + width + 6 * pixel]);
         ctx.fillText(kind, left, bbox.top - 6 * pixel);

@@ -96,6 +96,7 @@ export function useLoad<Data>(
   useEffect(
     () =>
       whileMounted(async (signal) => {
+        let lastMs = 0;
         do {
           const beganMs = performance.now();
           let { data } = latest.current;
@@ -110,7 +111,10 @@ export function useLoad<Data>(
           setState({ id, data, error });
           if (everyMs === 0) return;
           const { factor, pauseMsMax } = isCostly && error === null ? COSTLY : PLAIN;
-          await pause(everyMs + Math.min(factor * (performance.now() - beganMs), pauseMsMax));
+          // One slow call may only have waited for an election, so it takes two to slow the polling down.
+          const tookMs = performance.now() - beganMs;
+          await pause(everyMs + Math.min(factor * Math.min(tookMs, lastMs), pauseMsMax));
+          lastMs = tookMs;
         } while (!signal.aborted);
       }),
     [id, round, everyMs],

@@ -134,11 +134,9 @@ const retryJob = defineCall({
     if (dead === null) throw new Refusal("JOB_NOT_FOUND", "this job is not dead any more");
     const job = decodeJob(dead.value);
     const payloadKey = Buffer.from(layout.payload + id);
-    if (
-      job.isDamaged === true ||
-      (job.data.length === 0 &&
-        (await visitor.read(singleKey(payloadKey), ({ store }) => store.get(payloadKey))) === null)
-    )
+    const readPayload = () =>
+      visitor.read(singleKey(payloadKey), ({ store }) => store.get(payloadKey)?.value);
+    if (!isJson(job.data.length > 0 ? job.data : await readPayload()))
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     const entry = entryName(0, Date.now() * 1_000, randomBytes(8).toString("hex"));
     const value = encodeJob({ ...job, id, failed: 0, error: null, diedAtMs: null });
@@ -175,6 +173,15 @@ async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: La
     isAlive && exists(version) ? nameOf(version) : [],
   );
   return { names, more };
+}
+
+function isJson(bytes: Uint8Array | undefined): boolean {
+  try {
+    JSON.parse(Buffer.from(bytes ?? []).toString());
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function rangeOf(start: string, end: string): KeyRange {

@@ -60,8 +60,10 @@ export function diagnose(situation: Situation) {
     return verdict("bad", "The cluster has no majority.", `${reached} Writes and linearizable reads fail.`);
   }
   const count = `${up === voters.length ? "all" : `${up} of`} ${voters.length} voters are up`;
-  const last =
-    up === needed ? "The next failure would stop the cluster." : "The leader is about to step down.";
+  // Without the leader's own report, this node cannot know how many voters the leader hears.
+  const tooFew =
+    leader.vitals === null ? `${node} cannot see the others.` : "The leader is about to step down.";
+  const last = up === needed ? "The next failure would stop the cluster." : tooFew;
   const spare = up > needed ? `The cluster can lose ${up - needed} of them.` : last;
   const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
   const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${count}. ${spare}`}`;
