@@ -46,6 +46,8 @@ export class JobRun {
   readonly #job: StoredJob;
   readonly #id: string;
   readonly #attempt: number;
+  /** The job's data, or the reason why it is not at hand. */
+  #data: Uint8Array | { readonly error: unknown };
   /** A controller is costly, so it is made only when the handler asks for its signal or the run is aborted. */
   #stop: AbortController | null = null;
   /** Whether the end of the job is on its way, or has been committed. */
@@ -59,6 +61,12 @@ export class JobRun {
     this.#job = decodeJob(entry.value);
     this.#id = this.#job.id ?? entry.name;
     this.#attempt = this.#job.failed + 1;
+    this.#data = this.#job.isDamaged === true ? { error: damagedJob(this.#id) } : this.#job.data;
+  }
+
+  /** Whether the data is stored apart from the entry, so that `loadPayload` must come before `run`. */
+  get hasPayload(): boolean {
+    return this.#job.data.length === 0 && this.#job.isDamaged !== true;
   }
 
   get isAborted(): boolean {
@@ -75,11 +83,16 @@ export class JobRun {
     if (!this.#isCommitting) this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
   }
 
+  /** Never rejects. A failure counts as the attempt's error. */
+  async loadPayload(): Promise<void> {
+    this.#data = await this.#readPayload().catch((error: unknown) => ({ error }));
+  }
+
   /** Rejects only if the result cannot be stored, in which case the entry may still exist. */
   async run(): Promise<void> {
     try {
-      if (this.#job.isDamaged === true) throw damagedJob(this.#id);
-      await this.#handle(this.#job.data.length > 0 ? this.#job.data : await this.#readPayload());
+      if ("error" in this.#data) throw this.#data.error;
+      await this.#handle(this.#data);
     } catch (error) {
       if (this.isAborted) return;
       const isDead = this.#attempt >= this.#job.attempts;
@@ -184,12 +197,14 @@ export class JobRun {
     writes: readonly Operation[],
   ): Promise<boolean> {
     const moved = { ...this.#job, ...outcome, id: this.#id, failed: this.#attempt };
-    const store = (job: StoredJob) => this.#end([del(this.#key), put(key, encodeJob(job)), ...writes]);
+    const store = (job: StoredJob, ...more: Operation[]) =>
+      this.#end([del(this.#key), put(key, encodeJob(job)), ...writes, ...more]);
     const result = await store(moved).catch((refusal: unknown) => {
-      // The cluster's limit for a value leaves no room for the error, nor for the remains of a damaged entry.
-      if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE")
-        return store({ ...moved, error: null, data: moved.isDamaged === true ? NO_DATA : moved.data });
-      throw refusal;
+      if (!(refusal instanceof RaftKvError && refusal.code === "TOO_LARGE")) throw refusal;
+      // The cluster's limit for a value leaves no room for the error, and perhaps none for the data.
+      const payloadKey = this.#shift.context.layout.payload + this.#id;
+      const apart = moved.data.length === 0 ? [] : [put(payloadKey, moved.data)];
+      return store({ ...moved, error: null, data: NO_DATA }, ...apart);
     });
     return result === "committed";
   }

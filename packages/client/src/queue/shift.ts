@@ -52,6 +52,8 @@ export class Shift {
   readonly #holdings: Holdings;
   /** The jobs that have been won, and wait for their handlers to start. */
   readonly #next: JobRun[] = [];
+  /** The number of won jobs whose data is still being read. */
+  #loading = 0;
   #view: View | null = null;
   #isFollowing = false;
   #mayHaveOrphans = false;
@@ -79,7 +81,8 @@ export class Shift {
     this.#running = running;
     this.#holdings = new Holdings(`${context.layout.claim}${name}/`, batcher, (entry) => {
       const run = new JobRun(this.#shared, entry);
-      this.#next.push(run);
+      if (run.hasPayload) void this.#load(run);
+      else this.#next.push(run);
       return run;
     });
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
@@ -122,7 +125,7 @@ export class Shift {
   #claimDue(backlog: Backlog): void {
     const { concurrency, context, signal } = this.#shared;
     const { contention, undecided } = this.#holdings;
-    let room = concurrency - undecided - this.#next.length;
+    let room = concurrency - undecided - this.#loading - this.#next.length;
     for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
     const fitting = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
     const count = Math.min(room, fitting, CLAIM_ENTRIES_MAX);
@@ -159,6 +162,15 @@ export class Shift {
     } catch (error) {
       this.#abandon(error);
     }
+  }
+
+  /** The data is read first, so that every handler passes the checks of `#startHandlers` right before it starts. */
+  async #load(run: JobRun): Promise<void> {
+    this.#loading += 1;
+    await run.loadPayload();
+    this.#loading -= 1;
+    this.#next.push(run);
+    this.wake();
   }
 
   #startHandlers(): void {

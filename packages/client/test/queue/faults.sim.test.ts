@@ -53,9 +53,15 @@ describe("a work queue under faults (C15)", () => {
           `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"1".repeat(16)}`,
           "?".repeat(1_024),
         );
+        const full = "y".repeat(999);
+        await client.put(
+          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"2".repeat(16)}`,
+          `[null,0,3,0,null,null]\n"${full}"`,
+        );
         jobs.work(() => Promise.reject(new Error("no")), QUIET);
-        await reaches(jobs, { dead: 3 });
-        expect((await all(jobs.dead())).map((job) => job.data)).to.deep.equal(["kept", undefined, data]);
+        await reaches(jobs, { dead: 4 });
+        const kept = (await all(jobs.dead())).map((job) => job.data);
+        expect(kept).to.deep.equal(["kept", undefined, full, data]);
       },
       { maxValueBytes: 1_024 },
     ),
