@@ -40,7 +40,9 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
     if (!data.revokes || attempt > 1) return;
     const entry = (await client.get(`${ROOT}job/${id}`))?.text() ?? id;
     const { entries } = await client.getRange({ start: CLAIMS, end: `${CLAIMERS}~` });
+    // The oldest claim that lists the entry is the one that holds it.
     const shift = entries
+      .toSorted((one, other) => one.createRevision - other.createRevision)
       .find((kv) => kv.text().includes(entry))
       ?.key.split("/")
       .at(-2);
