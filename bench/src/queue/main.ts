@@ -69,8 +69,9 @@ async function repeat(count: number, callers: number, act: () => Promise<unknown
 async function drain(turns: Turns, sides: readonly QueueSide[], jobs: number): Promise<[number, number]> {
   let [done, firstMs] = [0, 0];
   let workers: ReturnType<QueueSide["work"]>[] = [];
+  const over = new AbortController();
   await new Promise<void>((resolve) => {
-    turns.signal.addEventListener("abort", () => resolve(), { once: true });
+    turns.signal.addEventListener("abort", () => resolve(), { signal: over.signal });
     const handler = (): void => {
       if (done === 0) firstMs = performance.now();
       if ((done += 1) === jobs) resolve();
@@ -78,6 +79,7 @@ async function drain(turns: Turns, sides: readonly QueueSide[], jobs: number): P
     workers = sides.map((side) => side.work(handler));
   });
   const endMs = performance.now();
+  over.abort();
   await Promise.all(workers.map((worker) => worker.close()));
   turns.signal.throwIfAborted();
   return [firstMs, endMs];
