@@ -157,7 +157,7 @@ describeInBrowser("access to the console", () => {
   });
 
   it("takes a login and a large value over HTTP/2, where a rebound name gets nothing", async () => {
-    const cluster = await startConsole({ settings: TLS });
+    const cluster = await startConsole({ settings: { ...TLS, consoleHosts: "localhost" } });
     const { port } = cluster.option("n1").listenClient;
     const client = await cluster.connect({ tls: { ca: readFileSync(pem("ca")) } });
     const grpcPut = `fetch("/etcdserverpb.KV/Put", {

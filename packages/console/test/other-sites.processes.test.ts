@@ -209,6 +209,17 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     await expectNoChange();
   });
 
+  it("under an unlisted name reads only the routes without keys, if the node has no --console-hosts", async () => {
+    const plain = await startConsole();
+    const page = await pageAt(`http://rebound.test:${plain.option("n1").listenClient.port}/health`);
+    for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
+    for (const path of ["/", ...ROOT_ROUTES]) expect((await fetchIn(page, path)).status, path).to.equal(403);
+    expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
+    expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
+    for (const path of ["/v3/kv/put", ...ROOT_POSTS])
+      expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
+  });
+
   it("under a rebound name cannot hide the browser's headers behind a thousand of its own", async () => {
     const page = await pageAt(`http://rebound.test:${port}/health`);
     const headers = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`h${at}`, "1"]));

@@ -20,10 +20,12 @@ export function guardAgainstPages(
   options: NodeOptions,
 ): { readonly code: string; readonly error: string } | null {
   const isAdmin = pathname === "/v1/snapshot" || pathname.startsWith("/v1/admin/");
-  if (isFromBrowser(request)) {
+  const isCostly = isAdmin || (pathname === "/v1/status" && searchParams.get("hash") === "true");
+  // The other routes show no keys. As in 0.2.0, they serve every browser, until the operator lists the node's names.
+  const isGuarded = isCostly || (options.consoleHosts ?? []).length > 0;
+  if (isGuarded && isFromBrowser(request)) {
     if (!isOwnHost(request, options)) return { code: "UNKNOWN_HOST", error: UNKNOWN_HOST };
     // Another site could not read these responses, but it could make the node read its whole store.
-    const isCostly = isAdmin || (pathname === "/v1/status" && searchParams.get("hash") === "true");
     if (isCostly && mayBeCrossSite(request.headers)) return FROM_A_PAGE;
     for (const [name, value] of Object.entries(NOT_EMBEDDABLE)) response.setHeader(name, value);
   }
