@@ -12,6 +12,7 @@ import type { Group } from "../../group/group.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import type { Serving } from "../../group/serving.js";
 import { errorOf } from "../../group/time/clock-readings.js";
+import type { Logger } from "../../log-lines/logger.js";
 import type { Formation } from "../../peer/formation.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import { forAnybody } from "../status.js";
@@ -29,6 +30,7 @@ export interface VitalsExchangeOptions {
   readonly activity: Activity;
   readonly authority: Authority;
   readonly formation: Formation;
+  readonly logger: Logger;
   readonly peers: Pick<PeerTransport, "accepted" | "logFormatOf" | "send" | "whyUnreachable">;
   readonly space: Pick<DiskSpace, "hasSpare">;
   readonly clientCertificateEndMs: () => number | null;
@@ -64,7 +66,7 @@ export class VitalsExchange {
   /** @throws if a response is malformed. The caller closes the connection (C6). */
   received(from: ServerId, message: VitalsMessage): void {
     const { group, poll } = message;
-    const { onFailed, peers } = this.#options;
+    const { logger, onFailed, peers } = this.#options;
     if (message.kind === "vitalsResponse") this.#waiting.get(poll)?.(parseReport(message.json));
     else
       this.#report(message.seconds)
@@ -73,7 +75,10 @@ export class VitalsExchange {
           peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
         )
         // A report can fail for a passing reason, such as a lack of file descriptors. The member then appears late.
-        .catch((error: unknown) => error instanceof InvariantViolation && onFailed(error));
+        .catch((error: unknown) => {
+          if (error instanceof InvariantViolation) onFailed(error);
+          else logger.warn({ err: error }, "this node could not report its vitals to another member");
+        });
   }
 
   async #ask({ name, serverId: id }: MemberRecord, seconds: number): Promise<MemberVitals> {
