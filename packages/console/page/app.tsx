@@ -30,7 +30,7 @@ export function App() {
   const isWell = useRef(false);
   isWell.current = data?.state === "admitted" && error === null;
   useEffect(() => {
-    // A failure is news to a page that seems well, and a success is news to a page that does not.
+    // The session is checked again whenever the outcome of a call contradicts it.
     watchCalls((name, isOutage) => name !== "session" && isOutage === isWell.current && reload());
   }, []);
   // The view stays in place while the node or the login is gone, so that nothing typed into it is lost.
@@ -69,7 +69,7 @@ export function App() {
         )}
       </header>
       <main>
-        {isStranger && <Login onDone={reload} />}
+        {isStranger && <Login hasEnded={session !== null} onDone={reload} />}
         {session !== null && (
           <SessionContext.Provider value={session} key={session.user}>
             <div hidden={isStranger} class={trouble === null ? undefined : "stale"}>

@@ -1,7 +1,7 @@
 import { call, setTicket, useAction } from "./parts/calls.js";
 import { Problem, onSubmit } from "./parts/notices.js";
 
-export function Login({ onDone }: { onDone: () => void }) {
+export function Login({ hasEnded, onDone }: { hasEnded: boolean; onDone: () => void }) {
   const { error, isBusy, run } = useAction();
   const logIn = onSubmit(({ password = "", user = "" }) =>
     run(async () => {
@@ -12,6 +12,9 @@ export function Login({ onDone }: { onDone: () => void }) {
   return (
     <form class="panel login" onSubmit={logIn}>
       <h1>Log in</h1>
+      {hasEnded && (
+        <p class="muted">Your login has expired, or the users have been changed. Log in to continue.</p>
+      )}
       <label>
         User
         <input name="user" autocomplete="username" autocapitalize="off" required autofocus />

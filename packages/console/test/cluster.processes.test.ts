@@ -12,6 +12,13 @@ describeInBrowser("the view of the cluster", () => {
       page.getByRole("row").filter({ has: page.getByTitle(name, { exact: true }) });
     await page.getByText("The cluster is healthy.").waitFor();
     await row(first.name).getByText("leader").waitFor();
+    const figures = {
+      "Disk free": /^[\d.,]+\s[KMGT]iB$/,
+      Memory: /^[\d.,]+\s[MG]iB$/,
+      Version: /^\d+\.\d+\.\d+/,
+    };
+    for (const [label, hasText] of Object.entries(figures))
+      await row(other).locator(`[data-label="${label}"]`, { hasText }).waitFor();
 
     await cluster.kill(first.name);
     const next = await cluster.leader();

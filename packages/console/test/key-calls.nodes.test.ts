@@ -2,7 +2,7 @@ import { request } from "node:http";
 import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
-import { addAnn, codeOf, visit } from "./support/visit.js";
+import { PASSWORD, addAnn, codeOf, visit } from "./support/visit.js";
 import type { Answer, Caller } from "./support/visit.js";
 
 const NEW = { modRevision: 0, ttlMs: 0 };
@@ -73,6 +73,20 @@ describe("the console's calls for keys", () => {
     }
     expect(pages.flat()).to.deep.equal(keys);
     expect(Math.max(...pages.map(({ length }) => length))).to.be.below(8);
+  });
+
+  it("offers a change only where the user may both write and read", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    await client.auth.addRole("drop");
+    await client.auth.allow("drop", "write", { prefix: "drop/" });
+    await addAnn(client);
+    await (await cluster.connect({ user: "root", password: PASSWORD })).auth.grant("ann", "drop");
+    const call = await visit(cluster, { user: "ann" });
+    const may = async (prefix: string) => (await call("browse", { prefix, from: "", limit: 1 })).may;
+    expect(await may("drop/")).to.deep.equal({ create: false, remove: false });
+    expect(await may("")).to.deep.equal({ create: true, remove: false });
+    expect(await may("team/")).to.deep.equal({ create: true, remove: true });
   });
 
   it("keeps serving probes and users while strangers stall their calls (C7)", async () => {

@@ -44,7 +44,7 @@ describeInBrowser("the console's views", () => {
     await bob.goBack();
     expect(await bob.getByRole("textbox", { name: "Value" }).inputValue()).to.equal("a=1\nb=2\n");
     await bob.getByRole("textbox", { name: "Value" }).fill("a=2\nb=2\n");
-    await press(bob, "Go on with my text");
+    await press(bob, "Continue with my text");
     await press(bob, "Save");
     await see(ann, "b=2");
     expect(await text()).to.equal("a=2\r\nb=2\r\n");
@@ -146,6 +146,82 @@ describeInBrowser("the console's views", () => {
     await press(page, "Log out");
     await page.getByLabel("Password").waitFor();
     expect(await page.content()).to.not.contain("team/");
+  });
+
+  it("asks for a login again when the password changes, and then reloads what was refused", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    await client.put("team/a", "first");
+    await addAnn(client);
+    const page = await openPage(urlOf(cluster, "#/keys?prefix=team/"));
+    const logIn = async (password: string): Promise<void> => {
+      await page.getByLabel("User").fill("ann");
+      await page.getByLabel("Password").fill(password);
+      await press(page, "Log in");
+    };
+    await logIn(PASSWORD);
+    await see(page, "first");
+    const root = await cluster.connect({ user: "root", password: PASSWORD });
+    await root.auth.setPassword("ann", "another horse");
+    await root.put("team/b", "second");
+    await press(page, "Refresh");
+    await see(page, "Your login has expired");
+    await logIn("another horse");
+    await see(page, "second");
+  });
+
+  it("is used by keyboard, shows a value in three forms, follows a stream and retries a job", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    for (const key of ["a/Needle", "b/hay", "c/needles"]) await client.put(key, '{"n":1}');
+    const page = await openPage(urlOf(cluster, "#/keys"));
+    await see(page, "b/");
+    await page.keyboard.press("/");
+    await page.keyboard.type("needle\n");
+    await see(page, "Searched 3 keys");
+    await page.keyboard.press("/");
+    for (const key of ["ArrowDown", "ArrowDown", "Enter"]) await page.keyboard.press(key);
+    await page.getByRole("heading", { name: "c/needles" }).waitFor();
+    const forms = { JSON: '{\n  "n": 1\n}', Text: '{"n":1}', Bytes: "7b 22 6e 22 3a 31 7d" };
+    for (const [form, text] of Object.entries(forms)) {
+      await press(page, form);
+      await until(`the value is shown as ${form}`, async () =>
+        (await page.locator("pre").innerText()).includes(text),
+      );
+    }
+    await client.stream("log").append([{ body: "early" }]);
+    await page.goto(urlOf(cluster, "#/streams?name=log"));
+    await see(page, "early");
+    await client.stream("log").append([{ body: "late" }]);
+    await see(page, /^late$/);
+    const queue = client.queue("mail");
+    await queue.add(1, { attempts: 1 });
+    let runs = 0;
+    queue.work(() => ((runs += 1) === 1 ? Promise.reject(new Error("no luck")) : null), { onError() {} });
+    await until("the job is dead", async () => (await queue.counts()).dead === 1);
+    await page.goto(urlOf(cluster, "#/queues?name=mail"));
+    await press(page, "Retry");
+    await see(page, "No job has used up its attempts");
+    await until("the job has run again", () => runs === 2);
+  });
+
+  it("keeps a question open until its change has an outcome", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    await client.put("a/1", "");
+    const page = await openPage(urlOf(cluster, "#/keys?prefix=a/"));
+    const held = new Promise<() => Promise<void>>(
+      (resolve) => void page.route("**/api/removePrefix", (route) => resolve(() => route.continue())),
+    );
+    await press(page, "Delete all…");
+    await press(page, "Delete 1 key");
+    const release = await held;
+    await page.getByRole("button", { name: "Cancel", disabled: true }).waitFor();
+    await page.keyboard.press("Escape");
+    await client.put("a/2", "");
+    await release();
+    await see(page, "nothing was deleted");
+    expect(await client.count({ prefix: "a/" })).to.equal(2);
   });
 
   it("creates a key, exports a prefix that `raftkv import` reads, and deletes it after naming the count", async () => {

@@ -150,12 +150,12 @@ export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps)
         <div class="notice warn" role="alert">
           <p>
             Somebody has {current === null ? "deleted" : "changed"} this key while you were editing it. Your
-            text is not saved. Take over what you need from their change, and then go on.
+            text is not saved. Copy what you need from their change, and then continue.
           </p>
           {current === null && <p>{RECREATED}</p>}
           <Difference from={draft.base.value} to={theirs.value} />
           <button type="button" onClick={() => setDraft({ ...contentOf(draft), base: theirs })}>
-            Go on with my text
+            Continue with my text
           </button>
         </div>
       )}

@@ -95,7 +95,7 @@ export function Keys({ params }: { params: Params }) {
         <Pager
           first={from === "" ? null : hrefOf("keys", { prefix, find })}
           next={next === null || !isDone ? null : hrefOf("keys", { ...here, from: next })}
-          labels={["First page", find === "" ? "Next page" : "Search on"]}
+          labels={["First page", find === "" ? "Next page" : "Search further"]}
         />
       </section>
       {isNew ? (

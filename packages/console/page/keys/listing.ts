@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
-import { call, whileMounted } from "../parts/calls.js";
+import { call, currentTicket, whileMounted } from "../parts/calls.js";
 import type { CallError } from "../parts/calls.js";
 
 /** This many rows fill a large screen. Each row that is a large folder costs the node a seek. */
@@ -75,7 +75,7 @@ export function useListing(place: Place, round: number) {
           fail(error);
         }
       }),
-    [id, round],
+    [id, round, currentTicket()],
   );
   return { ...(state.id === id ? state.listing : EMPTY), countAll: (row: Row) => counter?.(row) };
 }

@@ -35,6 +35,11 @@ export function setTicket(ticket: string | null): void {
   else sessionStorage.setItem(TICKET, ticket);
 }
 
+/** Loads depend on the ticket, so that a new login replaces the errors of the one that has ended. */
+export function currentTicket(): string | null {
+  return sessionStorage.getItem(TICKET);
+}
+
 /** Calls the page's own node. The path is relative, so that it also works behind a proxy. @throws {CallError} */
 export async function call<Of extends Name>(
   name: Of,
@@ -42,7 +47,7 @@ export async function call<Of extends Name>(
   signal: AbortSignal | null = null,
   timeoutMs = TIMEOUT_MS,
 ): Promise<Result<Of>> {
-  const ticket = sessionStorage.getItem(TICKET);
+  const ticket = currentTicket();
   let response: Response;
   let body: unknown;
   try {
@@ -117,7 +122,7 @@ export function useLoad<Data>(
           lastMs = tookMs;
         } while (!signal.aborted);
       }),
-    [id, round, everyMs],
+    [id, round, everyMs, currentTicket()],
   );
   return { data: current.data, error: current.error, reload: () => setRound((count) => count + 1) };
 }

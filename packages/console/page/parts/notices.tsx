@@ -160,20 +160,26 @@ export function Confirm({ act, children, isDangerous = false, onClose, title, ve
   const dialog = useRef<HTMLDialogElement>(null);
   const { error, isBusy, run } = useAction();
   const close = (): void => dialog.current?.close();
+  useEffect(() => dialog.current?.showModal(), []);
+  // A change that has been sent cannot be cancelled, so the question stays until it can show the outcome.
   useEffect(() => {
-    dialog.current?.showModal();
     // A question is about the view behind it, so it ends when the browser's Back leaves that view.
-    addEventListener("hashchange", close);
+    if (!isBusy) addEventListener("hashchange", close);
     return () => removeEventListener("hashchange", close);
-  }, []);
+  }, [isBusy]);
   return (
-    <dialog ref={dialog} onClose={onClose} aria-labelledby="question">
+    <dialog
+      ref={dialog}
+      onClose={onClose}
+      onCancel={(event) => isBusy && event.preventDefault()}
+      aria-labelledby="question"
+    >
       <h2 id="question">{title}</h2>
       {children}
       <Problem error={error} isChange />
       <div class="bar">
         <span class="grow" />
-        <button onClick={close} autofocus>
+        <button onClick={close} disabled={isBusy} autofocus>
           Cancel
         </button>
         {verb !== null && error?.code !== "CONFLICT" && (

@@ -54,7 +54,7 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
             "Key of the position",
             "Next|number fixed wide-only",
             "Records behind|number fixed",
-            "Their span|number fixed",
+            "Time behind|number fixed",
           ]}
         >
           {keys.slice(0, LIMIT.consumers).map((key) => (

@@ -99,10 +99,14 @@ const exportPage = defineCall({
     }),
 });
 
-/** The page offers only the changes that can succeed. */
-function rightsUnder({ rights: { writable } }: View, prefix: Buffer): { create: boolean; remove: boolean } {
+/** The page offers only the changes that can succeed. Each change has a compare, so it needs to read too. */
+function rightsUnder({ rights: { readable, writable } }: View, prefix: Buffer) {
   const range = prefixRange(prefix);
-  return { create: writable.firstPartOf(range) !== null, remove: writable.covers(range) };
+  const remove = writable.covers(range) && readable.covers(range);
+  let part = writable.firstPartOf(range);
+  while (part !== null && readable.firstPartOf(part) === null)
+    part = part.end === null ? null : writable.firstPartOf({ start: part.end, end: range.end });
+  return { create: part !== null, remove };
 }
 
 /** Every step returns at least one row, so that the page always gets further. */

@@ -90,6 +90,7 @@ async function lineOf(view: View, name: string) {
     range: entriesOf(name),
     limit: LINE.max,
     keysOnly: true,
+    isWanted: view.isWanted,
   });
   const all = entries
     .filter((entry) => lockNameOf(view, entry) === name)

@@ -73,7 +73,7 @@ const queueCounts = defineCall({
         const later = await count(layout.due + now, endOf(layout.due));
         const heldBack = await count(layout.delay, layout.delay + now);
         const dead = await count(layout.dead, endOf(layout.dead));
-        const { names: active, more } = await activeEntries(held, layout);
+        const { names: active, more } = await activeEntries(held, layout, view);
         const early = active.filter((entry) => entry >= now).length;
         return {
           waiting: { count: Math.max(0, due.count - heldBack.count - active.length + early), more: due.more },
@@ -94,9 +94,9 @@ const deadJobs = defineCall({
   run(visitor, { from, name, namespace }) {
     const layout = new Layout(name.toString(), namespace.toString());
     const whole = rangeOf(layout.dead, endOf(layout.dead));
-    return visitor.read(whole, async ({ rights, store }) => {
+    return visitor.read(whole, async ({ isWanted, rights, store }) => {
       const range = { start: Buffer.concat([whole.start, from]), end: whole.end };
-      const { entries, more } = await store.range({ range, limit: PAGE, maxBytes: PAGE_BYTES });
+      const { entries, more } = await store.range({ range, limit: PAGE, maxBytes: PAGE_BYTES, isWanted });
       const jobs = entries.map(({ key, modRevision, value }) => {
         const id = key.subarray(whole.start.length);
         const { data, diedAtMs, error, failed } = decodeJob(value);
@@ -117,7 +117,8 @@ const deadJobs = defineCall({
           dataKey,
         };
       });
-      return { jobs, mayRetry: rights.writable.covers(whole), next: more ? `${jobs.at(-1)?.id}\0` : null };
+      const mayRetry = rights.writable.covers(rangeOf(layout.dead, endOf(layout.job)));
+      return { jobs, mayRetry, next: more ? `${jobs.at(-1)?.id}\0` : null };
     });
   },
 });
@@ -158,9 +159,9 @@ const retryJob = defineCall({
 });
 
 /** Returns the names of the entries that a living worker holds. The oldest claim that lists an entry holds it (C15). */
-async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout) {
+async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout, { isWanted }: View) {
   const range = rangeOf(layout.claim, endOf(layout.claim));
-  const { entries, more } = await held.range({ range, maxBytes: PAGE_BYTES });
+  const { entries, more } = await held.range({ range, maxBytes: PAGE_BYTES, isWanted });
   const isHolderAlive = new Map<string, boolean>();
   for (const { key, value } of entries.toSorted((one, other) => other.createRevision - one.createRevision)) {
     const [shift] = Buffer.from(key).toString().slice(layout.claim.length).split("/");
