@@ -199,13 +199,13 @@ export class JobRun {
     const moved = { ...this.#job, ...outcome, id: this.#id, failed: this.#attempt };
     const store = (job: StoredJob, ...more: Operation[]) =>
       this.#end([del(this.#key), put(key, encodeJob(job)), ...writes, ...more]);
-    const result = await store(moved).catch((refusal: unknown) => {
-      if (!(refusal instanceof RaftKvError && refusal.code === "TOO_LARGE")) throw refusal;
-      // The cluster's limit for a value leaves no room for the error, and perhaps none for the data.
-      const payloadKey = this.#shift.context.layout.payload + this.#id;
-      const apart = moved.data.length === 0 ? [] : [put(payloadKey, moved.data)];
-      return store({ ...moved, error: null, data: NO_DATA }, ...apart);
-    });
+    // If the cluster's limit for a value is too small, the data moves to a key of its own, and then the error is left
+    // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
+    const payloadKey = this.#shift.context.layout.payload + this.#id;
+    const apart = moved.data.length === 0 || moved.isDamaged === true ? [] : [put(payloadKey, moved.data)];
+    const result = await store(moved)
+      .catch(ifTooLarge(() => store({ ...moved, data: NO_DATA }, ...apart)))
+      .catch(ifTooLarge(() => store({ ...moved, data: NO_DATA, error: null }, ...apart)));
     return result === "committed";
   }
 
@@ -266,4 +266,11 @@ export class JobRun {
     this.#isCommitting = false;
     if (this.#isGone) this.entryGone();
   }
+}
+
+function ifTooLarge<T>(instead: () => T): (refusal: unknown) => T {
+  return (refusal) => {
+    if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE") return instead();
+    throw refusal;
+  };
 }

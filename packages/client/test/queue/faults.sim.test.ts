@@ -60,8 +60,9 @@ describe("a work queue under faults (C15)", () => {
         );
         jobs.work(() => Promise.reject(new Error("no")), QUIET);
         await reaches(jobs, { dead: 4 });
-        const kept = (await all(jobs.dead())).map((job) => job.data);
-        expect(kept).to.deep.equal(["kept", undefined, full, data]);
+        const dead = await all(jobs.dead());
+        expect(dead.map((job) => job.data)).to.deep.equal(["kept", undefined, full, data]);
+        expect(dead[2]?.error).to.equal("no");
       },
       { maxValueBytes: 1_024 },
     ),
