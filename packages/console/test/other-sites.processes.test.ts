@@ -4,7 +4,7 @@ import { etcdApi } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
-import type { Protocol } from "@raftkv/node";
+import type { Protocol, Service } from "@raftkv/node";
 import { CLIENT_PATH } from "@raftkv/protocol";
 import { expect } from "chai";
 import { describeInBrowser, newPage, openPage, startConsole, urlOf } from "./support/browser.js";
@@ -210,14 +210,22 @@ describeInBrowser("a web page that is not the console (C16)", () => {
   });
 
   it("under an unlisted name reads only the routes without keys, if the node has no --console-hosts", async () => {
-    const plain = await startConsole();
+    const services: Service[] = [];
+    const keep = (service: Service): Protocol => (services.push(service), {});
+    const plain = await startConsole({ parts: { protocols: [keep, etcdApi, consoleProtocol] } });
     const page = await pageAt(`http://rebound.test:${plain.option("n1").listenClient.port}/health`);
     for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
+    const guess = { headers: { authorization: `Basic ${btoa("root:guess")}` } };
+    for (const path of ["/metrics", "/none"])
+      expect((await fetchIn(page, path, guess)).text, path).to.contain("UNKNOWN_HOST");
     for (const path of ["/", ...ROOT_ROUTES]) expect((await fetchIn(page, path)).status, path).to.equal(403);
     expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])
       expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
+    services[0]?.fail(new Error('a record of the key "hidden" is damaged'));
+    expect(await (await fetch(urlOf(plain, "health"))).text()).to.contain("hidden");
+    for (const path of PAGES) expect((await fetchIn(page, path)).text, path).to.contain("UNKNOWN_HOST");
   });
 
   it("under a rebound name cannot hide the browser's headers behind a thousand of its own", async () => {

@@ -161,7 +161,7 @@ export function Confirm({ act, children, isDangerous = false, onClose, title, ve
   const { error, isBusy, run } = useAction();
   const close = (): void => dialog.current?.close();
   useEffect(() => dialog.current?.showModal(), []);
-  // A change that has been sent cannot be cancelled, so the question stays until it can show the outcome.
+  // A change that has been sent cannot be cancelled, so the question stays in its view until it can show the outcome.
   useEffect(() => {
     // A question is about the view behind it, so it ends when the browser's Back leaves that view.
     if (!isBusy) addEventListener("hashchange", close);

@@ -18,11 +18,14 @@ export function guardAgainstPages(
   response: ServerResponse,
   { pathname, searchParams }: URL,
   options: NodeOptions,
+  reportsDamage: boolean,
 ): { readonly code: string; readonly error: string } | null {
   const isAdmin = pathname === "/v1/snapshot" || pathname.startsWith("/v1/admin/");
   const isCostly = isAdmin || (pathname === "/v1/status" && searchParams.get("hash") === "true");
-  // The other routes show no keys. As in 0.2.0, they serve every browser, until the operator lists the node's names.
-  const isGuarded = isCostly || (options.consoleHosts ?? []).length > 0;
+  // A report of damage may name a key, and a request with credentials lets a page guess passwords.
+  const isSensitive = isCostly || reportsDamage || request.headers.authorization !== undefined;
+  // As in 0.2.0, any other request is served under every name, until the operator lists the node's names.
+  const isGuarded = isSensitive || (options.consoleHosts ?? []).length > 0;
   if (isGuarded && isFromBrowser(request)) {
     if (!isOwnHost(request, options)) return { code: "UNKNOWN_HOST", error: UNKNOWN_HOST };
     // Another site could not read these responses, but it could make the node read its whole store.

@@ -9,7 +9,7 @@ import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
-import { codeOf, forAnybody, nodeStatus } from "../service/status.js";
+import { codeOf, forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
 import type { Service } from "../service/service.js";
 import { VERSION } from "../base/version.js";
@@ -58,7 +58,7 @@ async function answer(
     json(response, 400, { error: `${request.url} is not a valid request target` });
     return;
   }
-  const denial = guardAgainstPages(request, response, url, options.options);
+  const denial = guardAgainstPages(request, response, url, options.options, reportsDamage(options));
   if (denial !== null) {
     json(response, 403, denial);
     return;

@@ -143,6 +143,12 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
   };
 }
 
+/** Returns whether the status has one of the reports that may name a key. */
+export function reportsDamage({ failure, serving }: StatusSource): boolean {
+  const now = serving();
+  return (failure() ?? now?.group.healing?.reason ?? now?.data?.hashChecks.state.alarm ?? null) !== null;
+}
+
 export function whyNotServing({ failure, formation, serving }: StatusSource, authority: Authority): string {
   const report = failure()?.message ?? serving()?.group.healing?.reason ?? null;
   if (report === null) return whyNotFormed(formation);

@@ -64,7 +64,9 @@ export const SETTINGS = {
   console: text(
     "serve the web console: off, read-only or on; the default is read-only if the address is not loopback and users are off, otherwise on",
   ),
-  consoleHosts: text("further names under which browsers reach this node, such as a proxy's: NAME,…"),
+  consoleHosts: text(
+    "further names under which browsers reach this node; all routes then refuse others: NAME,…",
+  ),
   fsmSyncMode: text("sync or nosync: whether to fsync each write to the store; the log is always synced", {
     fallback: "nosync",
   }),
