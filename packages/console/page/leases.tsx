@@ -4,11 +4,13 @@ import { duration, number } from "./parts/format.js";
 import { Await, Command, Empty, Pager, Panel, Table } from "./parts/notices.js";
 import { countIn, hrefOf } from "./parts/route.js";
 import type { Params } from "./parts/route.js";
+import { useSession } from "./parts/session.js";
 import { Text } from "./parts/text.js";
 
 const POLLING = { everyMs: 3_000, isCostly: true };
 
 export function Leases({ params }: { params: Params }) {
+  const { isRoot } = useSession();
   const from = countIn(params["locks"]);
   const locks = useLoad<Result<"locks">>(from, (signal) => firstLocks(from, signal), POLLING.everyMs, true);
   const leases = useCall("leases", { from: countIn(params["from"]) }, POLLING);
@@ -26,8 +28,10 @@ export function Leases({ params }: { params: Params }) {
             <>
               {page.locks.length === 0 ? (
                 <Empty>
-                  No lock is held, and no election has a candidate. To hold a lock:{" "}
-                  <Command>raftkv lock backup -- sleep 60</Command>
+                  {isRoot
+                    ? "No lock is held, and no election has a candidate."
+                    : "There is no lock or election that you may read."}{" "}
+                  To hold a lock: <Command>raftkv lock backup -- sleep 60</Command>
                 </Empty>
               ) : (
                 <Table
@@ -76,6 +80,9 @@ export function Leases({ params }: { params: Params }) {
                             <Text bytes={key} />
                           </a>
                         ))}
+                        {keys.length === 0 && (
+                          <span class="muted">{isRoot ? "none" : "none that you may read"}</span>
+                        )}
                         {hasMore && <span class="muted">and more</span>}
                       </td>
                       <td class="number muted wide-only">{duration(ttlMs)}</td>
@@ -105,9 +112,9 @@ function Line({ isComplete, length, line, name }: Result<"locks">["locks"][numbe
     <>
       {line.map(({ id, key, lease, token, value }, at) => (
         <tr key={key} class={at === 0 ? undefined : "continued"}>
-          <td class="mono cut">
+          <td class="mono">
             {at === 0 && (
-              <a href={hrefOf("keys", { prefix: `${name}/` })}>
+              <a class="clamped" href={hrefOf("keys", { prefix: `${name}/` })}>
                 <Text bytes={name} />
               </a>
             )}

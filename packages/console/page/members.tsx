@@ -112,9 +112,9 @@ function MemberList() {
   );
 }
 
-function roleOf({ leader, role, witness }: Member): string {
+function roleOf({ alive, leader, role, witness }: Member): string {
   if (role !== "voter") return role === "learner" ? "learner" : "not started";
-  return leader ? "leader" : witness ? "witness" : "follower";
+  return leader ? "leader" : witness ? "witness" : alive === false ? "voter" : "follower";
 }
 
 function changeFor({ alive, leader, role, witness }: Member): keyof typeof CHANGES | null {

@@ -21,6 +21,7 @@ export function Queues({ params: { from = "", name, namespace = "" } }: { params
 }
 
 function QueueList({ from, namespace }: { namespace: string; from: string }) {
+  const { isRoot } = useSession();
   const loaded = useLoad<Result<"queues">>(
     [namespace, from],
     (signal) => queuesFrom(namespace, from, signal),
@@ -38,7 +39,7 @@ function QueueList({ from, namespace }: { namespace: string; from: string }) {
         type="search"
         defaultValue={toLossyText(namespace)}
         aria-label="Namespace"
-        placeholder="Namespace, such as shop/"
+        placeholder="Namespace"
         spellcheck={false}
       />
     </form>
@@ -51,7 +52,8 @@ function QueueList({ from, namespace }: { namespace: string; from: string }) {
           <>
             {names.length === 0 ? (
               <Empty>
-                No queue was found. To add a job: <Command>raftkv queue add mail 42</Command>
+                No queue {isRoot ? "" : "that you may read "}was found. To add a job:{" "}
+                <Command>raftkv queue add mail 42</Command>
               </Empty>
             ) : (
               <Table headings={["Name", ...headings]}>
@@ -94,8 +96,8 @@ function useCounts(namespace: string, name: string) {
 function QueueRow({ name, namespace }: { namespace: string; name: string }) {
   return (
     <tr>
-      <td class="mono cut">
-        <a href={hrefOf("queues", { namespace, name })}>
+      <td class="mono">
+        <a class="clamped" href={hrefOf("queues", { namespace, name })}>
           <Text bytes={name} />
         </a>
       </td>

@@ -38,5 +38,8 @@ describeInBrowser("the view of the cluster", () => {
     await page.setViewportSize({ width: 390, height: 844 });
     await expectAccessible(page);
     expect(await page.evaluate("document.documentElement.scrollWidth")).to.be.at.most(390);
+
+    await cluster.kill(own);
+    await page.getByText("The state of the cluster is unknown.").waitFor();
   });
 });

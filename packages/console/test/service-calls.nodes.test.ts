@@ -59,10 +59,14 @@ describe("the console's calls for streams, queues and locks", () => {
     const { stream } = await call("records", { name: "events", before: 0, known: "" });
     const { keys } = await call("findConsumers", { stream: stream?.id ?? 0, prefix: "", from: "" });
     expect(keys).to.deep.equal(["events-position"]);
-    const lag = await call("lag", { name: "events", key: "events-position" });
-    expect(lag)
-      .to.include({ records: 3 })
-      .and.deep.equal(await client.stream("events").lag("events-position"));
+    const lag = () => call("lag", { name: "events", key: "events-position" });
+    const [first, own] = [await lag(), await client.stream("events").lag("events-position")];
+    expect(first).to.include({ records: 3, next: own?.next });
+    expect(first?.waitingMs).to.be.at.least(own?.behindMs ?? Infinity);
+    await until(
+      "the oldest record has aged",
+      async () => ((await lag())?.waitingMs ?? 0) > (first?.waitingMs ?? 0),
+    );
   });
 
   it("counts the jobs of a namespace as the client does, and retries a dead job so that a worker runs it with its data", async () => {

@@ -116,6 +116,7 @@ describeInBrowser("the console's views", () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     for (const key of ["motd", "public/a", "secret/a", "team/a"]) await client.put(key, `value of ${key}`);
+    await client.put("secret/lock/1", "", { lease: await client.lease({ ttlSeconds: 600 }) });
     await addAnn(client);
     const page = await openPage(urlOf(cluster, "#/keys?key=motd"));
     await page.getByLabel("User").fill("ann");
@@ -140,6 +141,9 @@ describeInBrowser("the console's views", () => {
     await page.getByRole("button", { name: "Edit" }).waitFor();
     await page.goto(urlOf(cluster, "#/keys?key=secret/a"));
     await see(page, "PERMISSION_DENIED");
+    await page.goto(urlOf(cluster, "#/leases"));
+    await see(page, "There is no lock or election that you may read.");
+    await see(page, "none that you may read");
     await page.goto(urlOf(cluster, "#/members"));
     await see(page, "read and write the prefix team/");
     expect(await page.locator("main").innerText()).to.not.contain("hidden-role");

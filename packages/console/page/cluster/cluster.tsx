@@ -14,7 +14,15 @@ const EVENTS_SHOWN = 8;
 const SIGNS = { good: "✓", warn: "!", bad: "✕" };
 
 export function Cluster() {
-  return <Await of={useLoad("cluster", load, POLL_MS)}>{(state) => <Overview state={state} />}</Await>;
+  const loaded = useLoad("cluster", load, POLL_MS);
+  const isCurrent = loaded.error === null;
+  return <Await of={loaded}>{(state) => <Overview state={isCurrent ? state : outdated(state)} />}</Await>;
+}
+
+/** The last verdict must not stand as the headline of a page that has lost its node. */
+function outdated(state: State): State {
+  const detail = `These figures are from ${time(state.stampMs).slice(-8)}.`;
+  return { ...state, level: "warn", text: "The state of the cluster is unknown.", detail };
 }
 
 /** The node sends only the points that are new or corrected, and they replace the end of the page's own. */

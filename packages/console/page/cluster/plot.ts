@@ -40,7 +40,7 @@ export class Plot {
       : { range: (_, __, max) => [0, ceiling(max)] };
     const options: uPlot.Options = {
       ...size(),
-      padding: [18, 14, 0, 0],
+      padding: [18, 22, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false }, points: { size: 6 }, sync: { key: "cluster" } },
       scales: { x: { range: (_, min, max) => [Math.min(min, max - SECONDS_MIN), max] }, y },

@@ -54,7 +54,7 @@ export function Consumers({ id, name }: { name: string; id: number | null }) {
             "Key of the position",
             "Next|number fixed wide-only",
             "Records behind|number fixed",
-            "Time behind|number fixed",
+            "Age of oldest|number fixed",
           ]}
         >
           {keys.slice(0, LIMIT.consumers).map((key) => (
@@ -98,7 +98,7 @@ function Consumer({ name, position }: { name: string; position: string }) {
       </td>
       <td class="number muted wide-only">{lag?.next}</td>
       <td class="number">{lag === null ? "gone" : lag && number(lag.records)}</td>
-      <td class="number">{lag && duration(lag.behindMs)}</td>
+      <td class="number">{lag && duration(lag.waitingMs)}</td>
     </tr>
   );
 }

@@ -4,6 +4,7 @@ import { number, size, time } from "../parts/format.js";
 import { Await, Command, Empty, Pager, Panel, Table, onSubmit } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import type { Params } from "../parts/route.js";
+import { useSession } from "../parts/session.js";
 import { Text } from "../parts/text.js";
 import { Stream } from "./stream.js";
 
@@ -17,6 +18,7 @@ export function Streams({ params }: { params: Params }) {
 }
 
 function StreamList({ params: { after = "", prefix = "" } }: { params: Params }) {
+  const { isRoot } = useSession();
   const loaded = useCall("streams", { prefix, after }, { everyMs: 2_000 });
   const filter = (
     <form
@@ -40,7 +42,8 @@ function StreamList({ params: { after = "", prefix = "" } }: { params: Params })
         {({ more, streams }) =>
           streams.length === 0 ? (
             <Empty>
-              No stream was found. To create one: <Command>echo hello | raftkv stream append events</Command>
+              No stream {isRoot ? "" : "that you may read "}was found. To create one:{" "}
+              <Command>echo hello | raftkv stream append events</Command>
             </Empty>
           ) : (
             <>

@@ -7,6 +7,8 @@ import type { View } from "../visitor.js";
 
 const PAGE = 25;
 const KEYS_SHOWN = 4;
+/** A user may be allowed only some of a lease's keys, so more are read than shown. */
+const KEYS_READ = 100;
 const MARKS_PER_CALL = 2_000;
 const LINE = { shown: 20, max: 1_000 };
 const VALUE_BYTES = 120;
@@ -23,14 +25,15 @@ const leases = defineCall({
       const rest = machine.leasesFrom(from, PAGE + 1);
       const rows = [];
       for (const { lease, ttlMs } of rest.slice(0, PAGE)) {
-        const { keys, more } = await store.keysOfLease(lease, { maxKeys: KEYS_SHOWN, maxBytes: Infinity });
-        const readable = keys.filter((key) => rights.readable.has(key)).map(byteString);
+        const maxKeys = rights.isRoot ? KEYS_SHOWN + 1 : KEYS_READ;
+        const { keys } = await store.keysOfLease(lease, { maxKeys, maxBytes: Infinity });
+        const readable = keys.filter((key) => rights.readable.has(key));
         rows.push({
           lease,
           id: String(machine.leaseIdOf(lease)),
           ttlMs,
-          keys: readable,
-          hasMore: more && rights.isRoot,
+          keys: readable.slice(0, KEYS_SHOWN).map(byteString),
+          hasMore: readable.length > KEYS_SHOWN,
         });
       }
       return { rows, count: machine.leasesCount, next: rest[PAGE]?.lease ?? null };

@@ -116,8 +116,8 @@ const lag = defineCall({
             )
           : position.next;
       const oldest = await recordAt(view, name, Math.max(next, stream.first));
-      const behindMs = oldest === null ? 0 : Math.max(0, stream.lastTimestampMs - oldest.timestampMs);
-      return { next, records: Math.max(0, stream.next - next), behindMs };
+      const waitingMs = oldest === null ? 0 : Math.max(0, Date.now() - oldest.timestampMs);
+      return { next, records: Math.max(0, stream.next - next), waitingMs };
     });
   },
 });

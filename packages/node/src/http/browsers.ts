@@ -11,6 +11,10 @@ const NOT_EMBEDDABLE = {
   "x-frame-options": "DENY",
 } as const;
 const FROM_A_PAGE = { code: "FOREIGN_ORIGIN", error: "requests from web pages are not served" };
+const FROM_A_BROWSER = {
+  ...FROM_A_PAGE,
+  error: `${FROM_A_PAGE.error}: type the address yourself, with HTTPS or on loopback`,
+};
 
 /** Returns why a request is refused, or null. A browser that is served gets headers that confine the response. */
 export function guardAgainstPages(
@@ -29,7 +33,7 @@ export function guardAgainstPages(
   if (isGuarded && isFromBrowser(request)) {
     if (!isOwnHost(request, options)) return { code: "UNKNOWN_HOST", error: UNKNOWN_HOST };
     // Another site could not read these responses, but it could make the node read its whole store.
-    if (isCostly && mayBeCrossSite(request.headers)) return FROM_A_PAGE;
+    if (isCostly && mayBeCrossSite(request.headers)) return FROM_A_BROWSER;
     for (const [name, value] of Object.entries(NOT_EMBEDDABLE)) response.setHeader(name, value);
   }
   return isAdmin && request.headers.origin !== undefined ? FROM_A_PAGE : null;
