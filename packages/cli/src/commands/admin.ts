@@ -17,7 +17,13 @@ import { findTls } from "../connect/tls.js";
 import { historyCommand } from "./admin/history.js";
 import { leasesCommand } from "./admin/leases.js";
 import { resumeExpiryCommand } from "./admin/resume-expiry.js";
-import { clusterOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
+import {
+  clusterOptions,
+  flagOption,
+  jsonOption,
+  textOption,
+  timeoutOption,
+} from "../input/shared-options.js";
 
 async function members(
   context: Context,

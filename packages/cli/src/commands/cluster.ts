@@ -17,7 +17,13 @@ import { wholeNumber } from "../input/numbers.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { throttled } from "../output/progress-lines.js";
 import { runCluster } from "./cluster/start.js";
-import { directoryOption, jsonOption, newDirectoryOption, textOption, timeoutOption } from "./options.js";
+import {
+  directoryOption,
+  jsonOption,
+  newDirectoryOption,
+  textOption,
+  timeoutOption,
+} from "../input/shared-options.js";
 
 function absolute(context: Context, dir: string): string {
   return realPath(directoryArgument(context, "--dir", dir));

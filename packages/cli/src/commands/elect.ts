@@ -13,7 +13,7 @@ import { lineOf } from "../output/key-value-text.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { bytesFields, sayChunk } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";
-import { clusterOptions, flagOption, timeoutOption } from "./options.js";
+import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
 
 interface ElectArguments extends ClusterOptions {
   readonly name: string;

@@ -13,7 +13,7 @@ import { counted, wholeNumber } from "../input/numbers.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "./kv/chunks.js";
-import { clusterOptions, encodingOption, textOption } from "./options.js";
+import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
 interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {
   readonly key: string | undefined;

@@ -13,7 +13,7 @@ import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
-import { clusterOptions } from "./options.js";
+import { clusterOptions } from "../input/shared-options.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 
 /** A node's own report. `healthy` means only that it is alive, and `ready` that it serves linearizable reads. */

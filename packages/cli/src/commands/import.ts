@@ -23,7 +23,7 @@ import type { ExportEntry } from "../input/export-reader.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
-import { clusterOptions, textOption } from "./options.js";
+import { clusterOptions, textOption } from "../input/shared-options.js";
 
 interface ImportArguments extends ClusterOptions, FromEtcdArguments {
   readonly file: string;

@@ -6,7 +6,7 @@ import type { Chosen, Context } from "../context.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { say, sayJson } from "../output/output.js";
-import { clusterOptions, textOption } from "./options.js";
+import { clusterOptions, textOption } from "../input/shared-options.js";
 
 async function transfer(
   context: Context,

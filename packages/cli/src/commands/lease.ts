@@ -10,7 +10,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { lineOf } from "../output/key-value-text.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { bytesFields, say, sayJson, sayTable } from "../output/output.js";
-import { clusterOptions, encodingOption, flagOption } from "./options.js";
+import { clusterOptions, encodingOption, flagOption } from "../input/shared-options.js";
 
 interface LeaseArguments extends ClusterOptions {
   readonly id: string;

@@ -11,7 +11,7 @@ import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import { marginOf, marginOption } from "../lock/margin.js";
 import { runHolding } from "../lock/run-holding.js";
-import { clusterOptions, flagOption, textOption, timeoutOption } from "./options.js";
+import { clusterOptions, flagOption, textOption, timeoutOption } from "../input/shared-options.js";
 
 interface LockArguments extends ClusterOptions {
   readonly name: string;

@@ -13,7 +13,7 @@ import { kindOf, missingDataVoters } from "../input/member-kind.js";
 import { startLine } from "../output/member-start.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { findTls } from "../connect/tls.js";
-import { clusterOptions, flagOption, textOption } from "./options.js";
+import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
 interface MemberArguments extends ClusterOptions {
   readonly name: string;

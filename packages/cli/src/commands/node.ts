@@ -19,7 +19,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { withNodeErrors } from "../node-errors.js";
 import { say, sayTable } from "../output/output.js";
-import { flagOption, textOption } from "./options.js";
+import { flagOption, textOption } from "../input/shared-options.js";
 
 /** The settings that `--help` shows, by heading. `--help-all` adds the others. */
 const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]>> = {

@@ -11,7 +11,7 @@ import { parseLongDuration } from "../input/duration.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { readValue } from "../input/standard-input.js";
 import { say, sayJson, sayTable, textOf } from "../output/output.js";
-import { clusterOptions, flagOption, textOption } from "./options.js";
+import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 import { nonEmptyText } from "./stream/options.js";
 
 interface QueuesArguments extends ClusterOptions {

@@ -4,7 +4,7 @@ import { withClient } from "../connect/cluster-request.js";
 import type { Chosen, Context } from "../context.js";
 import { EXIT } from "../exit-codes.js";
 import { bytesFields, sayJson, sayTable } from "../output/output.js";
-import { clusterOptions, encodingOption } from "./options.js";
+import { clusterOptions, encodingOption } from "../input/shared-options.js";
 
 export function routesCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser

@@ -1,7 +1,7 @@
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import type { Heading } from "../commands.js";
-import { jsonOption, textOption } from "./options.js";
+import { jsonOption, textOption } from "../input/shared-options.js";
 import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";

@@ -1,6 +1,12 @@
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../context.js";
-import { endpointOptions, flagOption, jsonOption, textOption, timeoutOption } from "./options.js";
+import {
+  endpointOptions,
+  flagOption,
+  jsonOption,
+  textOption,
+  timeoutOption,
+} from "../input/shared-options.js";
 import { inspect } from "./snapshot/inspect.js";
 import { restore } from "./snapshot/restore.js";
 import { save } from "./snapshot/save.js";

@@ -12,7 +12,7 @@ import { sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
-import { endpointOptions, flagOption, jsonOption, timeoutOption } from "./options.js";
+import { endpointOptions, flagOption, jsonOption, timeoutOption } from "../input/shared-options.js";
 
 const HEADS = ["name", "client", "role", "term", "commit", "applied", "revision", "hash"];
 const HASH_DIGITS = 16;

@@ -19,7 +19,7 @@ import { Sampler } from "../top/sample.js";
 import type { NodeSample } from "../top/sample.js";
 import { Screen } from "../top/screen.js";
 import { emphasized, viewLines } from "../top/view.js";
-import { clusterOptions, flagOption, timeoutOption } from "./options.js";
+import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
 
 interface TopOptions extends ClusterOptions {
   readonly interval: string;

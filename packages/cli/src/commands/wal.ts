@@ -10,7 +10,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { say, sayChunk, sayJson } from "../output/output.js";
-import { jsonOption } from "./options.js";
+import { jsonOption } from "../input/shared-options.js";
 
 /** The errors that mean a damaged or externally modified log. They exit with code 1, a negative answer. */
 const DAMAGE_CODES = new Set(["WAL_CORRUPT", "WAL_EPOCH"]);

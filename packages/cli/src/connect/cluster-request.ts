@@ -15,7 +15,7 @@ import type { TlsArguments } from "./tls.js";
 /** The largest frame size that a node can be configured for, so that the command accepts any node's frames. */
 const FRAME_BYTES_MAX = 384 * 1024 * 1024;
 
-/** The options of every command that talks to a cluster (see commands/options.ts). */
+/** The options of every command that talks to a cluster (see input/shared-options.ts). */
 export interface ClusterOptions extends TlsArguments, ClusterIdArgument, LoginArguments {
   readonly timeout: string;
   readonly json: boolean;

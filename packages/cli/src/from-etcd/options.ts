@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import { flagOption, textOption } from "../commands/options.js";
+import { flagOption, textOption } from "../input/shared-options.js";
 import { usageError } from "../errors.js";
 import { bytesOf } from "../input/arguments.js";
 

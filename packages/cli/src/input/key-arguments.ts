@@ -2,7 +2,7 @@ import type { Range } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { argumentBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
-import { flagOption } from "../commands/options.js";
+import { flagOption } from "./shared-options.js";
 import { usageError } from "../errors.js";
 
 export interface KeyArguments {

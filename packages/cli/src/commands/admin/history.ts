@@ -16,7 +16,7 @@ import { unescapeText } from "../../input/arguments.js";
 import { longDurationOf, parseDuration } from "../../input/duration.js";
 import { askNodes, requireAccess, requireOneCluster } from "../../output/node-table.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions } from "../options.js";
+import { clusterOptions } from "../../input/shared-options.js";
 
 const ASK_AGAIN_MS = 100;
 const NOT_UPGRADED =

@@ -10,7 +10,7 @@ import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions, textOption } from "../options.js";
+import { clusterOptions, textOption } from "../../input/shared-options.js";
 
 interface LeasesOptions extends ClusterOptions {
   readonly switch: string | undefined;

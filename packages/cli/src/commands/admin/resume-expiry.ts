@@ -12,7 +12,7 @@ import type { ExitCode } from "../../exit-codes.js";
 import { parseDuration } from "../../input/duration.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../../output/node-table.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions } from "../options.js";
+import { clusterOptions } from "../../input/shared-options.js";
 
 const ASK_AGAIN_MS = 100;
 

@@ -8,7 +8,7 @@ import type { ExitCode } from "../../exit-codes.js";
 import { directoryArgument } from "../../input/directory-argument.js";
 import { newPassword } from "../../input/password.js";
 import { withNodeErrors } from "../../node-errors.js";
-import { clusterOptions, flagOption, jsonOption, textOption } from "../options.js";
+import { clusterOptions, flagOption, jsonOption, textOption } from "../../input/shared-options.js";
 import { newPasswordOption, sayDone, withAuth } from "./options.js";
 
 interface ResetArguments {

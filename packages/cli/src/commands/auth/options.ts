@@ -8,7 +8,7 @@ import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { textArgument } from "../../input/byte-text.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions, textOption } from "../options.js";
+import { clusterOptions, textOption } from "../../input/shared-options.js";
 
 export const newPasswordOption = textOption(
   "a file containing the new password, or - for standard input",

@@ -11,7 +11,7 @@ import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions, keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, encodingOption } from "../options.js";
+import { clusterOptions, encodingOption } from "../../input/shared-options.js";
 import { nameOf, namedOptions, sayDone, withAuth } from "./options.js";
 
 const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "append"];

@@ -9,7 +9,7 @@ import type { ExitCode } from "../../exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { newPassword } from "../../input/password.js";
 import { sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, flagOption } from "../options.js";
+import { clusterOptions, flagOption } from "../../input/shared-options.js";
 import { nameOf, namedOptions, newPasswordOption, sayDone, withAuth } from "./options.js";
 
 interface UserArguments extends ClusterOptions {

@@ -5,7 +5,7 @@ import { EXIT } from "../../exit-codes.js";
 import { keysOf } from "../../input/key-arguments.js";
 import { keyValueJson, keyValueLine } from "../../output/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
-import { flagOption } from "../options.js";
+import { flagOption } from "../../input/shared-options.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";
 

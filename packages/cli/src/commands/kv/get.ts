@@ -7,7 +7,7 @@ import { EXIT } from "../../exit-codes.js";
 import { keyValueJson } from "../../output/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { sayBytes, sayJson } from "../../output/output.js";
-import { clusterOptions } from "../options.js";
+import { clusterOptions } from "../../input/shared-options.js";
 import { KEY, encodingOptions, readOptions } from "./options.js";
 
 export function keyNotFound(): CliError {

@@ -11,7 +11,7 @@ import { argumentBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { signedNumberOf } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions, encodingOption, textOption } from "../options.js";
+import { clusterOptions, encodingOption, textOption } from "../../input/shared-options.js";
 import { KEY, ttlOf } from "./options.js";
 
 interface IncrArguments extends ClusterOptions {

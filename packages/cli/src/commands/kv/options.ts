@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import { parseLongDuration } from "../../input/duration.js";
 import { keyRangeOptions } from "../../input/key-arguments.js";
-import { clusterOptions, encodingOption, flagOption, textOption } from "../options.js";
+import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
 
 export const KEY = { type: "string", demandOption: true, describe: "the key (any bytes)" } as const;
 export const END = {

@@ -14,7 +14,7 @@ import { keyValueJson } from "../../output/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayBytes, sayJson } from "../../output/output.js";
 import { readValue } from "../../input/standard-input.js";
-import { clusterOptions, flagOption, textOption } from "../options.js";
+import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
 import { KEY, encodingOptions, ttlOf } from "./options.js";
 
 interface PutArguments extends ClusterOptions {

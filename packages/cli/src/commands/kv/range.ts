@@ -13,7 +13,7 @@ import { keyValueLine, lineOf } from "../../output/key-value-text.js";
 import type { Encodings, FoundKey } from "../../output/key-value-text.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayChunk, sayJson, sayTable } from "../../output/output.js";
-import { flagOption, textOption } from "../options.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
 import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "./chunks.js";
 import { CHUNKS, rangeOptions, readOptions } from "./options.js";
 import { sayRangePages } from "./range-json.js";

@@ -16,7 +16,7 @@ import { parseTxnJson } from "../../txn/json-form.js";
 import { txnOf } from "../../txn/plan.js";
 import type { TxnPlan } from "../../txn/plan.js";
 import { parseTxnText } from "../../txn/text-form.js";
-import { clusterOptions } from "../options.js";
+import { clusterOptions } from "../../input/shared-options.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { encodingOptions } from "./options.js";
 

@@ -14,7 +14,7 @@ import type { Encodings } from "../../output/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { bytesFields, sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
-import { flagOption, textOption } from "../options.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
 import { CHUNKS, rangeOptions } from "./options.js";
 
 interface WatchArguments extends ClusterOptions, KeyArguments, Encodings {

@@ -13,7 +13,13 @@ import type { Encoding } from "../../input/byte-text.js";
 import { parseDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { encodingOption, endpointOptions, flagOption, jsonOption, textOption } from "../options.js";
+import {
+  encodingOption,
+  endpointOptions,
+  flagOption,
+  jsonOption,
+  textOption,
+} from "../../input/shared-options.js";
 import { LineAppender } from "./append-lines.js";
 import { NAME, nonEmptyText } from "./options.js";
 import type { StreamArguments } from "./options.js";

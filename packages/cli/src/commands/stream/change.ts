@@ -5,7 +5,7 @@ import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { flagOption } from "../options.js";
+import { flagOption } from "../../input/shared-options.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 import { streamNotFound } from "./show.js";
 

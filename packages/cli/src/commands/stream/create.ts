@@ -12,7 +12,7 @@ import { parseDuration, parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { MetricsText } from "../../top/metrics-text.js";
-import { flagOption, textOption } from "../options.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 

@@ -2,7 +2,7 @@ import type { Argv } from "yargs";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { usageError } from "../../errors.js";
 import { textArgument } from "../../input/byte-text.js";
-import { clusterOptions } from "../options.js";
+import { clusterOptions } from "../../input/shared-options.js";
 
 export interface StreamArguments extends ClusterOptions {
   readonly name: string;

@@ -10,7 +10,7 @@ import type { Encoding } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
-import { encodingOption, flagOption, textOption } from "../options.js";
+import { encodingOption, flagOption, textOption } from "../../input/shared-options.js";
 import { parseMoment } from "./moment.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";

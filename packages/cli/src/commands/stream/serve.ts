@@ -11,7 +11,7 @@ import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { say, sayJson } from "../../output/output.js";
-import { clusterOptions, flagOption, textOption } from "../options.js";
+import { clusterOptions, flagOption, textOption } from "../../input/shared-options.js";
 import { nonEmptyText } from "./options.js";
 
 interface ServeArguments extends ClusterOptions {

@@ -8,7 +8,7 @@ import { EXIT } from "../../exit-codes.js";
 import { shownBytes, textArgument } from "../../input/byte-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
-import { clusterOptions, textOption } from "../options.js";
+import { clusterOptions, textOption } from "../../input/shared-options.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 
 /** A missing stream has the same exit code as a missing key in `kv get`. */

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import { ENCODINGS } from "../input/byte-text.js";
+import { ENCODINGS } from "./byte-text.js";
 import { DEFAULT_DIRECTORY } from "../cluster/directory.js";
 
 export const jsonOption = {
