@@ -28,9 +28,10 @@ export class PageFiles {
     if (file === undefined || (method !== "GET" && method !== "HEAD"))
       throw new Refusal("NOT_FOUND", "the console has no such page");
     // The browser checks the tag on every visit, so it never runs the page of an earlier version against this node.
+    // The icon is exempt, because Chromium would ask for it again at every change of the view.
     const caching = {
       ...GUARD_HEADERS,
-      "cache-control": "no-cache",
+      "cache-control": name === "icon.svg" ? "max-age=86400" : "no-cache",
       etag: file.tag,
       vary: "accept-encoding",
     };
