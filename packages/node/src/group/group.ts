@@ -94,6 +94,10 @@ export class Group {
     return this.#parts.duties.formatOfAll;
   }
 
+  get isCaughtUpLeader(): boolean {
+    return this.#parts.duties.hasCaughtUp;
+  }
+
   /** The number of client commands applied since the node started. */
   get commandsCommitted(): number {
     return this.#committed;

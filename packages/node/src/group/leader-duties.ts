@@ -102,6 +102,11 @@ export class LeaderDuties {
     return Math.max(this.stampMs(), this.#options.machine()?.logTimeMs ?? 0);
   }
 
+  /** Whether this server is the leader and has applied all entries from earlier terms. */
+  get hasCaughtUp(): boolean {
+    return this.#elected;
+  }
+
   /** The log time, or null until this leader has applied all entries from earlier terms. */
   get leaderTimeMs(): number | null {
     return this.#elected ? this.stampMs() : null;

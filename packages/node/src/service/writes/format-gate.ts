@@ -81,7 +81,8 @@ function formatNeededBy({ command, envelope }: LogProposal): number {
 
 /**
  * Returns null if the write should go on waiting. `formatOfAll` is the newest format that all members support.
- * - If it is still unknown (null), the write waits until `untilMs`.
+ * - If it is still unknown (null), the write waits until `untilMs`. It waits longer while the leader is still applying
+ *   earlier entries, because one of them may raise the format.
  * - If it is too old, the write is refused at once.
  * - Otherwise the log's format is about to be raised, and the write waits until its deadline.
  */
@@ -91,8 +92,8 @@ function refusalOf(
   nowMs: number,
 ): RequestRefusal | null {
   if (data === null) return unavailable("this node has no data to write to");
-  const { formatOfAll } = data.group;
-  if (formatOfAll === null ? untilMs <= nowMs : formatOfAll < format) {
+  const { formatOfAll, isCaughtUpLeader } = data.group;
+  if (formatOfAll === null ? isCaughtUpLeader && untilMs <= nowMs : formatOfAll < format) {
     const message = `it needs log format ${format}, which comes into force once every member is upgraded and connected to the leader`;
     return { code: "NOT_UPGRADED", message };
   }

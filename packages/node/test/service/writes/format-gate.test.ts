@@ -10,14 +10,14 @@ const OLD: Command = { kind: "delete", range: rangeOfKey(Buffer.from("n")), want
 const HOUR_MS = 3_600_000;
 
 describe("the gate of new log formats (F10)", () => {
-  let group: { leads: boolean; formatOfAll: number | null };
+  let group: { leads: boolean; isCaughtUpLeader: boolean; formatOfAll: number | null };
   let settings: { logFormat: number };
   let gate: FormatGate;
   const names = new Map<LogProposal, string>();
   let seen: string[];
 
   beforeEach(() => {
-    group = { leads: true, formatOfAll: 6 };
+    group = { leads: true, isCaughtUpLeader: true, formatOfAll: 6 };
     settings = { logFormat: 5 };
     seen = [];
     gate = new FormatGate(
@@ -64,6 +64,16 @@ describe("the gate of new log formats (F10)", () => {
     settings.logFormat = group.formatOfAll = 7;
     pass("later", allow);
     expect(seen).to.deep.equal(["allow NOT_UPGRADED", "new", "later"]);
+  });
+
+  it("does not refuse while a restarted leader has yet to apply the entry that raised the format", () => {
+    [group.formatOfAll, group.isCaughtUpLeader] = [null, false];
+    pass("new", NEW);
+    gate.tick(performance.now() + HOUR_MS);
+    expect(seen).to.deep.equal([]);
+    [settings.logFormat, group.isCaughtUpLeader] = [6, true];
+    gate.tick(performance.now() + HOUR_MS);
+    expect(seen).to.deep.equal(["new"]);
   });
 
   it("refuses after a wait while a member has not told its format", () => {
