@@ -259,7 +259,10 @@ export class Formation {
     const stranger = otherCluster(this, peer);
     if (stranger === null) this.#adopt(peer);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
-    if (stranger === null && this.#founding?.metCluster(this.#record, peer) === true) return null;
+    if (stranger === null && this.#founding?.metCluster(this.#record, peer) === true) {
+      this.standing.welcomedCluster();
+      return null;
+    }
     const refusal = stranger ?? this.#check(peer, address);
     if (refusal !== null) {
       if (!this.formed && peer.clusterId !== null) this.standing.refusedCluster(refusal);

@@ -23,6 +23,7 @@ export class Standing {
   /** The members that had no cluster at their last handshake. */
   readonly #empty = new Set<string>();
   #patientUntilMs = 0;
+  #welcomedAtMs = -Infinity;
 
   constructor(isAuto: boolean) {
     this.#isAuto = isAuto;
@@ -35,13 +36,19 @@ export class Standing {
 
   refusedBy(name: string, { code, message }: Omit<Refused, "isWaiting">): void {
     const atMs = performance.now();
-    if (code === "REPLACING" || this.#fresh().length === 0) this.#patientUntilMs = atMs + PATIENCE_MS;
+    const isPromising = code === "REPLACING" && !this.#refusesEveryCluster();
+    if (isPromising || this.#fresh().length === 0) this.#patientUntilMs = atMs + PATIENCE_MS;
     this.#refusals.set(name, { code, message, atMs });
   }
 
   /** Notes that this node, which has no cluster yet, has itself refused a member of a cluster. */
   refusedCluster(refusal: Omit<Refused, "isWaiting">): void {
     this.refusedBy(ITSELF, refusal);
+  }
+
+  /** Notes that this node, which has no cluster yet, has answered a member of a cluster that it would join. */
+  welcomedCluster(): void {
+    this.#welcomedAtMs = performance.now();
   }
 
   clear(): void {
@@ -70,7 +77,15 @@ export class Standing {
     return [...this.#refusals.values()].filter(({ atMs }) => performance.now() - atMs < FRESH_MS);
   }
 
+  /** The members promise a replacement before they have dialled this node, so they do not know that it refuses them. */
+  #refusesEveryCluster(): boolean {
+    const refusedAtMs = this.#refusals.get(ITSELF)?.atMs ?? -Infinity;
+    const sinceMs = performance.now() - FRESH_MS;
+    return refusedAtMs > sinceMs && this.#welcomedAtMs <= sinceMs;
+  }
+
   #counts(code: string, { clusterId, start }: NodeRecord): boolean {
+    if (code === "REPLACING" && this.#refusesEveryCluster()) return false;
     // These two refusals are about the node that sends them.
     if (code === "WRONG_NODE" || code === "OLDER_COPY") return false;
     // A member gets this refusal from a wiped peer, which no longer has the id that the member knows.

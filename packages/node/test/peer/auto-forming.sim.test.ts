@@ -100,6 +100,20 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(await cluster.leader()).to.deep.include({ members });
     }));
 
+  it("does not report a coming replacement once it has refused the cluster that promises one", () =>
+    simulate(OPTIONS, async (cluster, { name }) => {
+      const [other = ""] = cluster.others(name);
+      cluster.configure(other, { clusterId: "0".repeat(32) });
+      restartEmpty(cluster, other);
+      await until("the node refuses a member", () =>
+        cluster.world.lines.some(({ source, text }) => source === other && text.includes("joins only")),
+      );
+      for (let left = AMPLE_MS; left > 0; left -= 500) {
+        expect(await probe(cluster, other, "/health")).to.include("(--cluster-id)");
+        await pause(500);
+      }
+    }));
+
   it("ends with one cluster of three voters, whichever step of forming a wipe interrupts", () =>
     simulate(OPTIONS, async (cluster) => {
       const { world } = cluster;
