@@ -69,6 +69,8 @@ export function afterRefusal(reply: ErrorReply, state: RetryState): RetryDecisio
     case "INVALID_ARGUMENT":
     case "TOO_LARGE":
     case "NOT_UPGRADED":
+    case "PEERS_NOT_SECURED":
+    case "UNKNOWN_GROUP":
       // A node makes these checks before it looks for duplicates. The error therefore does not rule out that an earlier
       // copy, whose reply was lost, has been applied.
       return { kind: state.hasLostReply ? "unknown" : "give up" };

@@ -56,7 +56,13 @@ describe("retrying (C1)", () => {
   });
 
   it("one node's refusal says nothing of a copy that went elsewhere before", () => {
-    for (const code of ["INVALID_ARGUMENT", "TOO_LARGE", "NOT_UPGRADED"] as const) {
+    for (const code of [
+      "INVALID_ARGUMENT",
+      "TOO_LARGE",
+      "NOT_UPGRADED",
+      "PEERS_NOT_SECURED",
+      "UNKNOWN_GROUP",
+    ] as const) {
       expect(afterRefusal(reply(code), { ...IN_SESSION, hasLostReply: true }).kind).to.equal("unknown");
     }
     expect(afterRefusal(reply("LEASE_NOT_FOUND"), { ...IN_SESSION, hasLostReply: true }).kind).to.equal(

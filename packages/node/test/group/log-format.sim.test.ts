@@ -2,6 +2,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
+import { codeOf } from "../support/code-of.js";
 import { putMany } from "../support/simulated.js";
 
 const settings = { hashCheckIntervalMs: 100, hashCheckPercent: 100 };
@@ -38,5 +39,23 @@ describe("the format of the log while members are upgraded one by one", () => {
     simulate({ settings, partsOf: { n2: { logFormat: 4 } } }, async (cluster) => {
       expect(await formatsLater(cluster)).to.deep.equal([4, 4, 4]);
       for (const name of cluster.names) expect(await checksOf(cluster, name), name).to.be.above(1);
+    }));
+});
+
+describe("the format of the log after a restart", () => {
+  it("is no reason to refuse a write while the leader has yet to apply the entry that raised it", () =>
+    simulate({}, async (cluster) => {
+      const client = await cluster.connect({ timeoutMs: 30_000 });
+      await client.increment("n");
+      for (const name of cluster.names) cluster.machine(name).losePower();
+      // Two members elect a leader but cannot commit its first entry, and the third does not report its format.
+      const cuts = [cluster.cut("n1", "n2", "bulk"), cluster.cut("n2", "n1", "bulk")];
+      for (const name of ["n1", "n2"]) cluster.launch(name);
+      expect((await cluster.leader()).logFormat).to.be.below(LOG_FORMAT);
+      const outcome = codeOf(client.increment("n"));
+      await pause(6_000);
+      for (const end of cuts) end();
+      expect(await outcome).to.equal("none");
+      expect((await client.get("n"))?.text()).to.equal("2");
     }));
 });

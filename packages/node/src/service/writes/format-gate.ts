@@ -1,5 +1,6 @@
 import { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, formatOf } from "@raftkv/fsm";
 import { performance } from "@raftkv/protocol/timers";
+import { detachFromFrame } from "../../group/writes/log-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import { overloaded, unavailable } from "../../base/refusals.js";
@@ -44,6 +45,7 @@ export class FormatGate {
       const nowMs = performance.now();
       // The write waits for at most 80% of its remaining time, so that a refusal reaches the client in time.
       const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
+      detachFromFrame(proposal);
       this.#waiting.push({ proposal, format: formatNeededBy(proposal), untilMs });
       this.#waitingBytes += proposal.bytes;
       this.tick(nowMs);
@@ -81,8 +83,8 @@ function formatNeededBy({ command, envelope }: LogProposal): number {
 
 /**
  * Returns null if the write should go on waiting. `formatOfAll` is the newest format that all members support.
- * - If it is still unknown (null), the write waits until `untilMs`. It waits longer while the leader is still applying
- *   earlier entries, because one of them may raise the format.
+ * - A leader that is still applying earlier entries does not consult it, because one of them may raise the format.
+ * - If it is still unknown (null), the write waits until `untilMs`.
  * - If it is too old, the write is refused at once.
  * - Otherwise the log's format is about to be raised, and the write waits until its deadline.
  */
@@ -93,7 +95,7 @@ function refusalOf(
 ): RequestRefusal | null {
   if (data === null) return unavailable("this node has no data to write to");
   const { formatOfAll, isCaughtUpLeader } = data.group;
-  if (formatOfAll === null ? isCaughtUpLeader && untilMs <= nowMs : formatOfAll < format) {
+  if (isCaughtUpLeader && (formatOfAll === null ? untilMs <= nowMs : formatOfAll < format)) {
     const message = `it needs log format ${format}, which comes into force once every member is upgraded and connected to the leader`;
     return { code: "NOT_UPGRADED", message };
   }

@@ -26,7 +26,7 @@ describe("the gate of new log formats (F10)", () => {
     );
   });
 
-  function pass(name: string, command: Command): void {
+  function pass(name: string, command: Command): LogProposal {
     const refused: LogProposal["refused"] = ({ code }) => seen.push(`${name} ${code}`);
     const proposal = {
       command,
@@ -37,6 +37,7 @@ describe("the gate of new log formats (F10)", () => {
     } as LogProposal;
     names.set(proposal, name);
     gate.pass(proposal);
+    return proposal;
   }
 
   it("holds new commands for a raise that is about to come, and lets them go in order", () => {
@@ -47,6 +48,14 @@ describe("the gate of new log formats (F10)", () => {
     settings.logFormat = 6;
     pass("second", NEW);
     expect(seen).to.deep.equal(["old", "first", "second"]);
+  });
+
+  it("does not keep the frame that a waiting write arrived in (C7)", () => {
+    const frame = Buffer.alloc(100_000, "n");
+    const { command } = pass("new", { kind: "increment", key: frame.subarray(0, 1), by: 1, ttlMs: 0 });
+    const { key } = command as Extract<Command, { kind: "increment" }>;
+    expect(Buffer.from(key).toString()).to.equal("n");
+    expect(key.buffer).to.not.equal(frame.buffer);
   });
 
   it("refuses at once while a member is older", () => {
@@ -69,6 +78,9 @@ describe("the gate of new log formats (F10)", () => {
   it("does not refuse while a restarted leader has yet to apply the entry that raised the format", () => {
     [group.formatOfAll, group.isCaughtUpLeader] = [null, false];
     pass("new", NEW);
+    gate.tick(performance.now() + HOUR_MS);
+    // A member may have been upgraded since this node last met it.
+    group.formatOfAll = 5;
     gate.tick(performance.now() + HOUR_MS);
     expect(seen).to.deep.equal([]);
     [settings.logFormat, group.isCaughtUpLeader] = [6, true];

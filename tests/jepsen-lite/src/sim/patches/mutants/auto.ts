@@ -30,6 +30,14 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     tests: FORMING,
   },
   {
+    rule: "R31",
+    says: "a node that refuses a cluster reports that cluster's promise to replace it",
+    file: "node/src/peer/standing.ts",
+    original: "return refusedAtMs > sinceMs && this.#welcomedAtMs <= sinceMs;",
+    replacement: "return false;",
+    tests: FORMING,
+  },
+  {
     rule: "R30",
     says: "silence alone gets a member replaced",
     file: "node/src/group/members/automatic-changes.ts",

@@ -65,4 +65,12 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     original: "oldest === null && plan.to === tables.length",
     replacement: "oldest === null",
   },
+  {
+    rule: "F10",
+    says: "a restarted leader refuses a newer command before it has applied its log",
+    file: "node/src/service/writes/format-gate.ts",
+    original: "isCaughtUpLeader && ",
+    replacement: "",
+    tests: ["packages/node/test/group/log-format.sim.test.ts"],
+  },
 ];
