@@ -3,6 +3,7 @@ import type { Change, Operation, WatchMessage, WatchOperation } from "@raftkv/ch
 import { RaftKvError } from "@raftkv/client";
 import { COMPARE_TARGET, EVENT_TYPE, KV, StatusError, Watch } from "@raftkv/etcd";
 import type { WatchResponse } from "@raftkv/etcd";
+import { until as waitUntil } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { judge } from "../../check/judge.js";
 import type { Load } from "../load.js";
@@ -52,8 +53,11 @@ export const etcd: Workload = {
     ))
       await load.insist(NAME, own, { op: "read", key }, () => read(member, key));
     // A progress mark at the latest revision makes the checker require every change of the run.
-    const until =
-      (await member.call(KV.Range, { ...WATCHED, count_only: true }, "reads")).header?.revision ?? 0;
+    // The call may go to a witness, which refuses it. The watch then stays with the member that has answered.
+    const latest = await waitUntil("a member tells its revision", () =>
+      member.call(KV.Range, { ...WATCHED, count_only: true }, "reads"),
+    );
+    const until = latest.header?.revision ?? 0;
     const last = { process: own, name: "last", from: 1, ms: LAST_LOOK_MS, until };
     const reached = await stream(load, member, last);
     if (reached < until)
