@@ -54,6 +54,12 @@ export function packagesIn(root: string): Package[] {
   });
 }
 
+/** `./internal` serves only raftkv's own packages, so it is no part of a build's promised surface. */
+function withoutInternal(whole: Package): Package {
+  const exports = Object.entries(whole.exports).filter(([path]) => path !== "./internal");
+  return { ...whole, exports: Object.fromEntries(exports) };
+}
+
 /** A compiled raftkv, either the current one or a release. Files are found through package.json, so they may move. */
 export class Build {
   readonly packages: readonly Package[];
@@ -61,7 +67,7 @@ export class Build {
   #runCommandLine: Promise<RunCommandLine> | null = null;
 
   constructor(root: string) {
-    this.packages = packagesIn(root);
+    this.packages = packagesIn(root).map(withoutInternal);
     this.entryPoints = this.packages.flatMap(({ name, folder, exports }) =>
       Object.entries(exports).flatMap(([path, to]) =>
         typeof to === "string"
