@@ -1,3 +1,4 @@
+import { rmSync } from "node:fs";
 import { constants } from "node:os";
 
 /** The signals that terminate a process by default. */
@@ -42,5 +43,23 @@ export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T
   } finally {
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
     if (told.signal !== null) endBy(told.signal);
+  }
+}
+
+/** Runs `body`, and removes the temporary file or directory `path` when `body` ends or a signal ends the process. */
+export async function removingAfterwards<T>(path: string, body: () => Promise<T>): Promise<T> {
+  const remove = (): void => {
+    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
+    rmSync(path, { recursive: true, force: true });
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    remove();
+    endBy(signal);
+  };
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  try {
+    return await body();
+  } finally {
+    remove();
   }
 }

@@ -6,6 +6,11 @@ import { EXIT } from "../exit-codes.js";
 /** The upper bound of a node's `--max-value-bytes`, so no cluster accepts a larger value. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
 
+/** Checks whether a file name means standard input. The paths are not opened, since that fails for a socket. */
+export function isStandardInput(file: string): boolean {
+  return ["-", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"].includes(file);
+}
+
 /**
  * Returns standard input, or a stream that fails if the input is a directory or a block device. Node.js presents those
  * as empty streams, which would make the command store an empty value.

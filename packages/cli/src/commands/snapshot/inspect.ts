@@ -6,6 +6,7 @@ import { fileArgument } from "../../input/directory-argument.js";
 import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
+import { withSnapshotFile } from "../../input/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
 import { Progress } from "../../output/progress-lines.js";
 
@@ -48,18 +49,20 @@ export async function inspect(
   context: Context,
   argv: { readonly file: string; readonly json: boolean },
 ): Promise<ExitCode> {
-  const path = snapshotPath(context, argv.file);
-  const { inspectSnapshot } = await import("@raftkv/node");
-  const progress = fileProgress(context, "reading");
-  let inspection: SnapshotInspection;
-  try {
-    inspection = await inspectSnapshot(path, (bytes, total) => progress.at(bytes, total));
-  } catch (error) {
-    throw asDamageError(error);
-  } finally {
-    progress.end();
-  }
-  if (argv.json) sayJson(context, { file: path, ...inspection });
+  const { file, ...inspection } = await withSnapshotFile(context, argv.file, async (path, isCopy) => {
+    const { inspectSnapshot } = await import("@raftkv/node");
+    const progress = fileProgress(context, "reading");
+    try {
+      const found = await inspectSnapshot(path, (bytes, total) => progress.at(bytes, total));
+      return { file: isCopy ? unescapeText(argv.file) : path, ...found };
+    } catch (error) {
+      throw asDamageError(error);
+    } finally {
+      progress.end();
+    }
+  });
+  if (inspection.keys === 0) context.err.write("warning: the snapshot holds no keys\n");
+  if (argv.json) sayJson(context, { file, ...inspection });
   else for (const [name, value] of lines(inspection)) say(context, `${name.padEnd(WIDTH)}${value}`);
   return EXIT.done;
 }
