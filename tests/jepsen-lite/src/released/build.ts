@@ -99,6 +99,10 @@ export class Build {
     return this.packages.some(({ name }) => name === "@raftkv/etcd");
   }
 
+  get hasConsole(): boolean {
+    return this.packages.some(({ name }) => name === "@raftkv/console");
+  }
+
   /** Returns the path and text of every compiled file in a package. */
   compiled(name: string): { readonly path: string; readonly text: string }[] {
     const dist = join(this.#package(name).folder, "dist");

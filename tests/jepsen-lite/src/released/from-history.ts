@@ -14,7 +14,8 @@ import { Build, ROOT, TODAY, packagesIn } from "./build.js";
 import type { Release } from "./releases.js";
 import { complaintOf, runTool } from "./run-tool.js";
 
-const CACHE = join(ROOT, "node_modules", ".cache", "raftkv-released");
+/** The cache is outside node_modules, because a release's bundler takes every file in there for a library. */
+const CACHE = join(ROOT, ".checkout", "released");
 const TSC = join(ROOT, "node_modules", "typescript", "bin", "tsc");
 
 /** Returns the reason why the release cannot be built on this machine, or null. */
@@ -60,7 +61,7 @@ function cacheKey({ commit }: Release): string {
 
 async function compileInto(draft: string, { commit }: Release): Promise<void> {
   const archive = join(draft, "sources.tar");
-  const paths = ["tsconfig.base.json", "packages", ":(exclude,glob)packages/*/test/**"];
+  const paths = ["tsconfig.base.json", "packages", "scripts", "contrib", ":(exclude,glob)packages/*/test/**"];
   await runTool("git", ["archive", `--output=${archive}`, commit, ...paths], ROOT);
   await runTool("tar", ["-xf", archive], draft);
   rmSync(archive);
@@ -76,6 +77,9 @@ async function compileInto(draft: string, { commit }: Release): Promise<void> {
   }
   // The release was type-checked at the time, and a newer compiler might report new errors.
   await runTool(process.execPath, [TSC, "-b", "--noCheck", ...packages.map(({ folder }) => folder)], draft);
+  // Since 0.3.0 the command runs from a bundle.
+  const bundler = join(draft, "scripts", "bundle.mjs");
+  if (existsSync(bundler)) await runTool(process.execPath, [bundler], draft);
 }
 
 /** Returns the path of a library that any package in this checkout has installed. */

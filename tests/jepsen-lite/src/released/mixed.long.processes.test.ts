@@ -4,7 +4,7 @@ import { ROOT_LOGIN } from "./asking.js";
 import { TODAY } from "./build.js";
 import type { Build } from "./build.js";
 import { releasedBuild, whyNoReleasedBuild } from "./from-history.js";
-import { connectWith, etcdPuts, expiringKeys, leases, logins, streams } from "./mixed/load.js";
+import { connectWith, etcdPuts, expiringKeys, jobs, leases, logins, streams } from "./mixed/load.js";
 import { MixedCluster } from "./mixed/mixed-cluster.js";
 import { useCommand, useLibrary } from "./mixed/programs.js";
 import { RELEASES } from "./releases.js";
@@ -72,6 +72,8 @@ for (const release of RELEASES) {
           cluster.run(`${name} leases`, await leases(client, `leases/${name}/`));
         }
         if (released.hasStreams) await useStreamsAndUsers(cluster, builds);
+        for (const [name, build] of release.queueLayout === null ? [] : Object.entries(builds))
+          cluster.run(`${name} jobs`, jobs(await cluster.connect(build), name));
         await cluster.expectServing(old);
 
         // A current node receives a snapshot from a leader that runs the release.
@@ -93,7 +95,11 @@ for (const release of RELEASES) {
         await cluster.expectServing(old);
         await cluster.lead("n3");
         await cluster.expectServing(old);
-        await cluster.expectConsole("n1", ["answered", "answered", "older"]);
+        await cluster.expectConsole("n1", [
+          "answered",
+          "answered",
+          released.hasConsole ? "answered" : "older",
+        ]);
         await cluster.expectSameState();
         await cluster.kill("n3");
         // Both running nodes support the new format, but it must stay off because n3 could return without an upgrade.

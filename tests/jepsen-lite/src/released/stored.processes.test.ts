@@ -19,6 +19,7 @@ import { readContents } from "./stored/contents.js";
 import type { Contents } from "./stored/contents.js";
 import { withImported } from "./stored/imported.js";
 import type { Imported } from "./stored/imported.js";
+import { expectJobsGoOn } from "./stored/jobs.js";
 import { exchange } from "./stored/raw-frames.js";
 import { prepareSingleNode, serving } from "./stored/single-node.js";
 import { ORDERS, POSITION, readStreamsAndUsers, tryLogins } from "./stored/streams-and-users.js";
@@ -174,6 +175,10 @@ function storedTests(release: Release): void {
       if (expected.directory.more !== null)
         await withClient(restarted, (client) => expectConsumerGoesOn(client, { next: 26, end: 40 }));
     });
+
+    if (release.queueLayout !== null)
+      it("has its jobs in every state, and a worker runs each once", async () =>
+        withClient(await start(), expectJobsGoOn));
   });
 
   describe("a saved snapshot", () => {
@@ -210,6 +215,7 @@ function storedTests(release: Release): void {
         await expectShown(node.endpoint, expected.snapshot);
         if (expected.snapshot.more !== null)
           await withClient(node.endpoint, (client) => expectConsumerGoesOn(client, { next: 13, end: 20 }));
+        if (release.queueLayout !== null) await withClient(node.endpoint, expectJobsGoOn);
       } finally {
         await node.close();
       }
@@ -222,5 +228,6 @@ function storedTests(release: Release): void {
       if (expected.imported.more === null) return;
       expectStreams(more, expected.imported.more);
       await expectConsumerGoesOn(client, { next: 26, end: 40 });
+      if (release.queueLayout !== null) await expectJobsGoOn(client);
     }));
 }

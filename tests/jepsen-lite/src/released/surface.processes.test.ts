@@ -2,7 +2,9 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { TODAY } from "./build.js";
 import { RELEASES, carried } from "./releases.js";
+import type { Release } from "./releases.js";
 import { Facts } from "./surface/facts.js";
+import { exportFacts } from "./surface/names.js";
 import { PARTS } from "./surface/parts.js";
 
 describe("today's build still has what a program written against a release uses", function () {
@@ -36,6 +38,18 @@ describe("today's build still has what a program written against a release uses"
       }
     });
   }
+});
+
+describe("what the packages need from each other", () => {
+  const newest = RELEASES.at(-1) as Release;
+  const PRIVATE =
+    /^@raftkv\/(?:node\/console|node\/duration|client\/queue-layout|fsm\/settings|protocol\/options) /;
+
+  it("goes through ./internal, and not through a new entry point or a released private one", async () => {
+    const released = Facts.parse(readFileSync(carried(newest, "exports.txt"), "utf8"));
+    const added = (await exportFacts(TODAY)).missingIn(released);
+    expect(added.filter((line) => PRIVATE.test(line) || line.includes(" paths: "))).to.deep.equal([]);
+  });
 });
 
 describe("the comparison of two surfaces", () => {

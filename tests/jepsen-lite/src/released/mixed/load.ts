@@ -122,6 +122,32 @@ export async function leases(client: Client, prefix: string): Promise<Workload> 
   };
 }
 
+/** Adds jobs to a queue on which the workers of both builds compete. Each job's write must happen once. */
+export function jobs(client: Client, producer: string): Workload {
+  const queue = client.queue("mixed");
+  const worker = queue.work(({ data }, tx) => void tx.increment(`worked/${String(data)}`), {
+    concurrency: 2,
+    onError: () => undefined,
+  });
+  return {
+    async step(at) {
+      await queue.add(`${producer}/${at}`, {
+        attempts: 100,
+        backoffMs: 10,
+        ...(at % 2 === 0 ? {} : { id: `${producer} ${at}` }),
+      });
+      return true;
+    },
+    async expectKept(steps) {
+      const worked = { prefix: `worked/${producer}/` };
+      await until("the jobs are done", async () => (await client.count(worked)) === steps);
+      await worker.close();
+      const { entries } = await client.getRange(worked);
+      expect(entries.map((entry) => entry.text())).to.deep.equal(numbersBelow(steps).map(() => "1"));
+    },
+  };
+}
+
 /** Each step adds a user and logs in. It also logs in as an early user, whom another build may have stored (A5). */
 export function logins(root: Client, prefix: string, connect: (login: object) => Promise<Client>): Workload {
   const logIn = async (at: number): Promise<void> => {
