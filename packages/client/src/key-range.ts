@@ -6,10 +6,12 @@ import type { Bytes } from "./bytes.js";
 import { RANGE_FIELDS } from "./options/option-names.js";
 import type { OptionNames } from "./options/option-names.js";
 import { warnOfOption, tolerateFields, refuseOption } from "./options/refusal.js";
+import { selectsPart, whyNotIgnored } from "./options/restricting-fields.js";
 
 /**
  * A set of keys: either all keys that start with `prefix`, or the keys in [start, end) in byte order. Without `end`,
- * the range has no upper bound. `{ prefix: "" }` matches every key.
+ * the range has no upper bound. `{ prefix: "" }` matches every key. Beside a prefix, a `start` or `end` that begins
+ * with the prefix narrows it.
  */
 export type Range<K extends Bytes = Bytes> =
   | { readonly prefix: K }
@@ -32,18 +34,38 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
   }
   const fields = given as { prefix?: unknown; start?: unknown; end?: unknown } | null | undefined;
   if (fields?.prefix !== undefined) {
-    const range = prefixRange(toBytes("key", fields.prefix));
-    return { range, asText: typeof fields.prefix === "string" };
+    const whole = prefixRange(toBytes("key", fields.prefix));
+    const start = isWithin(whole, fields.start) ? toBytes("key", fields.start) : whole.start;
+    const end = isWithin(whole, fields.end) ? toBytes("key", fields.end) : whole.end;
+    return { range: nonEmpty(start, end), asText: typeof fields.prefix === "string" };
   }
   if (fields?.start === undefined) {
     throw new RaftKvError("INVALID_ARGUMENT", "a range is { prefix }, or { start, end }");
   }
   const start = toBytes("key", fields.start);
   const end = fields.end === undefined || fields.end === null ? null : toBytes("key", fields.end);
-  if (end !== null && Buffer.compare(start, end) >= 0) {
-    throw new RaftKvError("INVALID_ARGUMENT", "the range ends at or before its start");
-  }
-  return { range: { start, end }, asText: typeof fields.start === "string" };
+  return { range: nonEmpty(start, end), asText: typeof fields.start === "string" };
+}
+
+function nonEmpty(start: Uint8Array, end: Uint8Array | null): KeyRange {
+  if (end === null || Buffer.compare(start, end) < 0) return { start, end };
+  throw new RaftKvError("INVALID_ARGUMENT", "the range ends at or before its start");
+}
+
+function isWithin({ start, end }: KeyRange, bound: unknown): boolean {
+  if (!isBytes(bound)) return false;
+  const bytes = Buffer.from(bound);
+  return bytes.compare(start) >= 0 && (end === null || bytes.compare(end) < 0);
+}
+
+/** Returns the name of a bound that is given beside a prefix and cannot narrow it, or null. */
+function strayBound(range: Range): "start" | "end" | null {
+  const { prefix, start = null, end = null } = range as { prefix?: unknown; start?: unknown; end?: unknown };
+  if (!isBytes(prefix) || (start === null && end === null)) return null;
+  const whole = prefixRange(toBytes("key", prefix));
+  if (start !== null && !isWithin(whole, start)) return "start";
+  const isOwnEnd = isBytes(end) && whole.end !== null && Buffer.from(end).equals(whole.end);
+  return end === null || isOwnEnd || isWithin(whole, end) ? null : "end";
 }
 
 export function checkKeysAndOptions<Options extends object>(
@@ -76,13 +98,41 @@ export function checkRangeFields(keys: Bytes | Range): void {
   if (hasFields(keys)) checkFields(keys, Object.keys(keys));
 }
 
-/** Rejects `limit`, which a range deletion does not support. Ignoring it would delete the whole range. */
-export function refuseLimitedDeletion(call: string, keys: Bytes | Range, options: object): void {
+/**
+ * Rejects whatever a deletion or a grant would have to ignore, and so reach more keys than the caller meant.
+ * @param verb what the call does to the keys, for the message.
+ */
+export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range, options: object): void {
   if (!hasFields(keys)) return;
-  const hasLimit = (given: object): boolean => typeof Reflect.get(Object(given), "limit") === "number";
-  // In a call like `delete(plan.keys, plan)`, the options are the caller's own object, so its `limit` is tolerated.
-  if (hasLimit(keys) || (hasLimit(options) && !Object.values(options).includes(keys)))
-    refuseOption(`${call}() has no option "limit": it deletes all keys of the range`);
+  const stray = strayBound(keys);
+  if (stray !== null) {
+    const message = `${call}() was given a prefix and "${stray}" outside it: a bound is a whole key that begins with the prefix`;
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
+  const refuse = (name: string, advice = `it ${verb} all keys of the range`): void =>
+    refuseOption(`${call}() has no option "${name}": ${advice}`);
+  for (const name of Object.keys(keys)) {
+    if (RANGE_FIELDS.includes(name) || (Reflect.get(keys, name) ?? null) === null) continue;
+    const meant = misspeltOption(keys, name, ["start", "end"]);
+    const advice = meant === null ? whyNotIgnored(call, keys, name) : `did you mean "${meant}"?`;
+    if (advice !== null) refuse(name, advice);
+    else if (selectsPart(keys, name)) refuse(name);
+  }
+  // In a call like `delete(plan.keys, plan)`, the options are the caller's own object, so its fields are tolerated.
+  if (typeof options !== "object" || options === null || Object.values(options).includes(keys)) return;
+  for (const name of Object.keys(options)) {
+    if (!selectsPart(options, name)) continue;
+    if (!RANGE_FIELDS.includes(name)) refuse(name);
+    // The range may have been built from the options, as in `delete({ prefix: query.prefix }, query)`.
+    else if (Reflect.get(keys, name) !== Reflect.get(options, name) && !hasLongerPrefix(keys, options, name))
+      refuse(name, "give { prefix } in the place of the key, with start and end beside it");
+  }
+}
+
+/** A prefix in the options restricts nothing if the range's own prefix extends it. */
+function hasLongerPrefix(range: Range, options: object, name: string): boolean {
+  const [own, other]: unknown[] = [Reflect.get(range, name), Reflect.get(options, name)];
+  return name === "prefix" && isBytes(other) && isWithin(prefixRange(Buffer.from(other)), own);
 }
 
 function hasFields(keys: Bytes | Range): keys is Range {
@@ -96,8 +146,8 @@ function hasFields(keys: Bytes | Range): keys is Range {
  */
 function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
-  if (has("prefix") && (has("start") || has("end")))
-    warnOfOption("a range is { prefix }, or { start, end }: beside a prefix, start and end are ignored");
+  if (strayBound(range) !== null)
+    warnOfOption("beside a prefix, start and end are ignored unless they begin with the prefix");
   const isWhole = "prefix" in range || "end" in range;
   const own: string[] = [];
   for (const field of fields) {

@@ -11,7 +11,7 @@ import type {
 } from "@raftkv/protocol";
 import { toBytes } from "./bytes.js";
 import type { Bytes, KindOf } from "./bytes.js";
-import { checkKeysAndOptions, checkRangeFields, refuseLimitedDeletion, toKeyRange } from "./key-range.js";
+import { checkKeysAndOptions, checkRangeFields, refuseWiderRange, toKeyRange } from "./key-range.js";
 import type { CheckedRange, Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
 import type { Lease } from "./lease.js";
@@ -215,7 +215,7 @@ export function del<K extends Bytes>(
   keys: K | Range<K>,
   fields: DeleteFields = NO_OPTIONS,
 ): Operation<KindOf<K>> {
-  refuseLimitedDeletion("del", keys, fields);
+  refuseWiderRange("del", "deletes", keys, fields);
   checkKeysAndOptions("del", keys, DELETE_FIELDS, fields);
   const { range, asText } = toKeyRange(keys);
   return { op: { kind: "delete", range, wantPrevious: fields.previous === true }, asText, nested: null };

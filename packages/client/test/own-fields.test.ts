@@ -64,7 +64,6 @@ describe("a program's own fields among the options", () => {
     const cases: readonly (readonly [() => unknown, string])[] = [
       [() => client.put(row.key, "v", js(row)), '"author"'],
       [() => compare(js({ prefix: "a", label: "x" })), 'a range ignores "label"'],
-      [() => client.count(js({ prefix: "user/", end: "user/2" })), "start and end are ignored"],
       [
         () => client.changeCatalog(version, js([{ ...routes[0], weight: 2 }, null])),
         'a route ignores "weight"',

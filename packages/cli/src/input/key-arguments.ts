@@ -19,19 +19,23 @@ export function keyRangeOptions<T>(parser: Argv<T>) {
     .option("from-key", flagOption("all keys from KEY onwards, in byte order"));
 }
 
+/** A bound narrows a prefix only if it begins with that prefix. */
+export function hasPrefix(bound: Buffer, prefix: Buffer): boolean {
+  return bound.subarray(0, prefix.length).equals(prefix);
+}
+
 /** Returns the selected range, or null for a single key. @throws {CliError} USAGE if the arguments conflict. */
 function rangeOf(
   { end, fromKey, keyEncoding, prefix }: KeyArguments,
   start: Buffer,
 ): Range<Uint8Array> | null {
   if (prefix && fromKey) throw usageError("--prefix and --from-key cannot be used together");
-  if (end !== undefined && (prefix || fromKey)) {
-    throw usageError(`END and --${prefix ? "prefix" : "from-key"} cannot be used together`);
-  }
-  if (prefix) return { prefix: start };
+  if (end !== undefined && fromKey) throw usageError("END and --from-key cannot be used together");
   if (fromKey) return { start };
-  if (end === undefined) return null;
+  if (end === undefined) return prefix ? { prefix: start } : null;
   const endBytes = argumentBytes("END", end, keyEncoding);
+  if (prefix && !hasPrefix(endBytes, start))
+    throw usageError("END and --prefix cannot be used together, unless END begins with KEY");
   if (Buffer.compare(start, endBytes) >= 0) {
     throw usageError("END must come after KEY in byte order; the range ends before it");
   }

@@ -1,3 +1,4 @@
+import { hasPrefix } from "../input/key-arguments.js";
 import { repeatedField } from "../input/repeated-field.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { RELATIONS, TARGETS, badTxn } from "./plan.js";
@@ -52,6 +53,11 @@ function keysIn(fields: Fields, where: string): Keys {
   const [key, prefix, start, end] = ["key", "prefix", "start", "end"].map((name) =>
     bytesIn(fields, name, where),
   );
+  if (prefix && !key && (start || end)) {
+    if ([start, end].some((bound) => bound && !hasPrefix(bound, prefix)))
+      throw badTxn(where, "beside a prefix, start and end must begin with the prefix");
+    return { prefix, ...(start ? { start } : {}), ...(end ? { end } : {}) };
+  }
   const given = [key, prefix, start].filter((bytes) => bytes !== null && bytes !== undefined);
   const [bytes] = given;
   if (given.length !== 1 || bytes === undefined) throw badTxn(where, "give one of key, prefix and start");

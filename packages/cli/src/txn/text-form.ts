@@ -1,3 +1,4 @@
+import { hasPrefix } from "../input/key-arguments.js";
 import { LONG_DURATION, longDurationOf } from "../input/duration.js";
 import { signedNumberOf } from "../input/numbers.js";
 import { textOf } from "../output/output.js";
@@ -137,9 +138,10 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
 
 function keysOf({ bytes, flags }: Words, where: string): Keys {
   const [start = Buffer.alloc(0), end] = bytes;
-  const ways = [end !== undefined, flags.has("--prefix"), flags.has("--from-key")];
+  const isPrefix = flags.has("--prefix") && (end === undefined || !hasPrefix(end, start));
+  const ways = [end !== undefined, isPrefix, flags.has("--from-key")];
   if (ways.filter(Boolean).length > 1) throw badTxn(where, "give one of END, --prefix and --from-key");
-  if (flags.has("--prefix")) return { prefix: start };
+  if (isPrefix) return { prefix: start };
   if (flags.has("--from-key")) return { start };
   if (end === undefined) return start;
   if (Buffer.compare(start, end) >= 0) throw badTxn(where, "END must come after KEY");

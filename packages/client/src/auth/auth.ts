@@ -4,7 +4,7 @@ import type { Permission, RoleInfo, UserInfo } from "@raftkv/protocol";
 import type { Bytes } from "../bytes.js";
 import { WHOAMI_CALL, authChangeCall, authQueryCall } from "../calls/auth-calls.js";
 import type { Call } from "../calls/call.js";
-import { checkRangeFields, ownRange, toKeyRange } from "../key-range.js";
+import { checkRangeFields, ownRange, refuseWiderRange, toKeyRange } from "../key-range.js";
 import type { Range } from "../key-range.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { REQUEST_NAMES, REQUEST_OPTIONS } from "../options/options.js";
@@ -134,6 +134,7 @@ export class Auth {
       const message = `the access is ${JSON.stringify(access)}: "read", "write", "readwrite" and "append" are allowed`;
       throw new RaftKvError("INVALID_ARGUMENT", message);
     }
+    refuseWiderRange("auth.allow", "opens", keys, options);
     const permission = { access, range: this.#rangeOf(keys) };
     await this.#change("allow", { kind: "roleAllow", name: toName("role", role), permission }, options);
   }

@@ -1,6 +1,6 @@
 import { toBytes } from "../bytes.js";
 import type { Bytes } from "../bytes.js";
-import { checkKeysAndOptions, refuseLimitedDeletion, toKeyRange } from "../key-range.js";
+import { checkKeysAndOptions, refuseWiderRange, toKeyRange } from "../key-range.js";
 import type { Range } from "../key-range.js";
 import { toIncrement, toLeaseId, toPutExtra, toTouchExtra } from "../operations.js";
 import {
@@ -48,7 +48,7 @@ export function incrementCall(key: Bytes, by: number | IncrementOptions, surplus
 }
 
 export function deleteCall(keys: Bytes | Range, options: DeleteOptions): Call {
-  refuseLimitedDeletion("delete", keys, options);
+  refuseWiderRange("delete", "deletes", keys, options);
   checkKeysAndOptions("delete", keys, DELETE_OPTIONS, options);
   const { range, asText } = toKeyRange(keys);
   return new DeleteCall(range, options.previous === true ? asText : null);

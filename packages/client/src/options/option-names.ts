@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { mistakenName, misspeltOption } from "@raftkv/protocol/options";
 import { adviceOn, warnOfOption, tolerateFields, refuseOption } from "./refusal.js";
+import { whyNotIgnored } from "./restricting-fields.js";
 
 /** The default of every `options` parameter. Validation is skipped for this object. */
 export const NO_OPTIONS = {};
@@ -16,6 +17,10 @@ const SWITCHES = ["countOnly", "keysOnly", "previous", "noPut", "noDelete", "wit
 
 /** Options that cause a warning unless they are booleans, because a string such as "true" would have no effect. */
 const BOOLEANS = [...SWITCHES, "anyKey", "keepTtl", "onlyIfExists", "skipStreams", "wait", "sessions"];
+
+/** If one of these flags were ignored, a key would never expire, or a member would get a vote or a copy of the data. */
+const SAFEGUARDS = ["keepTtl", "witness", "learner"];
+const MEANT_AS_TRUE: readonly unknown[] = [1, "1", "true", "yes"];
 
 /** The size limit of `#ownFields`. Field names may come from a program's data, so their number is unbounded. */
 const OWN_FIELDS_MAX = 100;
@@ -79,10 +84,16 @@ export class OptionNames<Options extends object> {
   #checkUnknown(call: string, options: object, names: readonly string[], subject: unknown): void {
     const advice = (name: string): string => this.#advice(name, options);
     const own: string[] = [];
+    // In a call like `put(row.key, row.value, row)`, the options are the caller's own record.
+    const isRecord = subject !== undefined && Object.values(options).includes(subject);
     for (const name of names) {
       if (hasNoEffect(name, Reflect.get(options, name), subject)) continue;
       if (this.#isMistake(options, name)) refuseOption(`${call}() has no option "${name}": ${advice(name)}`);
-      else own.push(name);
+      else {
+        const harm = isRecord ? null : whyNotIgnored(call, options, name);
+        if (harm === null) own.push(name);
+        else refuseOption(`${call}() has no option "${name}": ${harm}`);
+      }
     }
     tolerateFields(`${call}()`, own, advice);
   }
@@ -113,5 +124,7 @@ function hasNoEffect(name: string, value: unknown, subject: unknown): boolean {
 
 function checkBoolean(call: string, name: string, value: unknown): void {
   if (typeof value === "boolean" || value === undefined || value === null) return;
-  warnOfOption(`the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`);
+  const message = `the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`;
+  if (SAFEGUARDS.includes(name) && MEANT_AS_TRUE.includes(value)) refuseOption(message);
+  else warnOfOption(message);
 }

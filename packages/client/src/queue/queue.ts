@@ -4,6 +4,8 @@ import type { JobOperation } from "../operations.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
+import { refuseOption } from "../options/refusal.js";
+import { selectsPart } from "../options/restricting-fields.js";
 import { requestOptionsOf } from "../recipes/waiting-line.js";
 import type { StreamContext } from "../stream/stream-context.js";
 import { toOperation, txn } from "../txn.js";
@@ -115,6 +117,10 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Removes the dead jobs or all jobs, in several transactions, and returns their number. Fails like `put`. */
   async purge(which: "dead" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
+    const part = Object.keys(Object(options) as object).find(
+      (name) => name !== "prefix" && selectsPart(options, name),
+    );
+    if (part !== undefined) refuseOption(`purge() has no option "${part}": it removes all such jobs`);
     REQUEST_OPTIONS.check("purge", options);
     if (which !== "dead" && which !== "all")
       throw new RaftKvError(

@@ -38,7 +38,9 @@ export class KeyRequests {
           group === undefined && random.chance(0.5) ? PREFIX : keyOf(group ?? random.pick(GROUPS), null),
       };
     const [start, end] = [this.key(group), this.key(group)].sort() as [string, string];
-    return { start, end: `${end}~` };
+    if (random.chance(0.6)) return { start, end: `${end}~` };
+    const bounds = random.pick([{ start }, { end }, { start, end: `${end}~` }]);
+    return { prefix: group === undefined ? PREFIX : keyOf(group, null), ...bounds };
   }
 
   /** Most values are numbers, so that most increments succeed. */
