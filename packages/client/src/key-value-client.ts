@@ -5,7 +5,7 @@ import type { Call } from "./calls/call.js";
 import { deleteCall, getCall, incrementCall, putCall, touchCall } from "./calls/checked-calls.js";
 import { timeToLiveCall } from "./calls/time-to-live-call.js";
 import { txnCall } from "./calls/txn-call.js";
-import { listExpiringKeys } from "./expiring-keys.js";
+import { SUBMIT, listExpiringKeys } from "./expiring-keys.js";
 import type { ExpiringKey } from "./expiring-keys.js";
 import type { Range } from "./key-range.js";
 import type { KeyValue } from "./key-value.js";
@@ -202,6 +202,11 @@ export class KeyValueClient {
       }
       return this.#submit(txnCall(transaction), options);
     });
+  }
+
+  /** Only raftkv's own packages use this. */
+  [SUBMIT](call: Call, options: RequestOptions): Promise<unknown> {
+    return this.#submit(call, options);
   }
 
   #submit(call: Call, options: RequestOptions): Promise<unknown> {

@@ -7,6 +7,7 @@ import {
 } from "@raftkv/protocol";
 import type {
   ErrorReply,
+  KeyRange,
   Limits,
   RaftKvError,
   Reply,
@@ -73,4 +74,12 @@ export function streamListCall(page: Parameters<typeof streamListRequest>[2]): C
 /** This read takes the "write" route to the leader, because only the leader has the clock by which keys expire. */
 export function expiryListCall(after: Uint8Array | null): Call {
   return new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => expiryListRequest(id, ms, after));
+}
+
+export function pastExpiryCall(range: KeyRange, revision: number): Call {
+  const call = new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => [
+    ...expiryListRequest(id, ms, null),
+    [range.start, range.end ?? true, revision],
+  ]);
+  return Object.assign(call, { isOfVersion5: true });
 }

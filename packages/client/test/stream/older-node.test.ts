@@ -1,4 +1,5 @@
 import { append, increment, put } from "@raftkv/client";
+import { expiringKeysAt } from "@raftkv/client/internal";
 import { DEFAULT_LIMITS, Op, answerHello } from "@raftkv/protocol";
 import { expect } from "chai";
 import { FakeNode } from "../support/fake-node.js";
@@ -55,5 +56,25 @@ describe("a node of protocol version 3", () => {
     await failure(client.timeToLive("k"), "NOT_UPGRADED");
     await failure(client.auth.allow("role", "append", { prefix: "s" }), "NOT_UPGRADED");
     expect(node.requests.filter(({ op }) => op !== Op.sessionOpen)).to.deep.equal([]);
+  });
+});
+
+describe("a node of protocol version 4", () => {
+  afterEach(cleanUp);
+
+  it("is not asked for the expiring keys of a past revision", async () => {
+    const node: FakeNode = await FakeNode.start({
+      answer: (hello) => {
+        const identity = { clusterId: node.clusterId, nodeName: node.name, leader: node.leader, members: [] };
+        return answerHello({ ...hello, versionMax: 4 }, { ...identity, limits: DEFAULT_LIMITS }).bytes;
+      },
+    });
+    new FakeState().lead(node);
+    const client = await connected({ endpoints: [node.address] });
+    await failure(
+      all(expiringKeysAt(client, { start: Buffer.of(0), end: null }, { revision: 1 })),
+      "NOT_UPGRADED",
+    );
+    expect(node.requests).to.deep.equal([]);
   });
 });

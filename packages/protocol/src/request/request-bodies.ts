@@ -74,7 +74,7 @@ export const FIELDS: readonly (number | undefined)[] = [
 
 /** These operations may have one more field than FIELDS specifies. */
 export function takesExtra(op: unknown): boolean {
-  return op === Op.put || op === Op.leaseGrant;
+  return op === Op.put || op === Op.leaseGrant || op === Op.expiryList;
 }
 
 /** The highest revision that `revisionRaise` may set. It leaves room for later revisions to stay below 2^53. */
@@ -180,8 +180,15 @@ function toRareBody(
       return { requestId, op, deadlineMs, query: wantAuthQuery(fields[3]) };
     case Op.keyTimeToLive:
       return { requestId, op, deadlineMs, key: wantKey(fields[3], limits) };
-    case Op.expiryList:
-      return { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
+    case Op.expiryList: {
+      const list = { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
+      if (fields.length === 4) return list;
+      const [start, end, revision] = wantTuple(fields[4], 3, "the past range");
+      return {
+        ...list,
+        past: { range: wantRange(start, end, limits), revision: wantId(revision, "the revision") },
+      };
+    }
     case Op.leaseGrant: {
       const grant = { requestId, op, deadlineMs, ttlMs: wantId(fields[3], "the time to live", TTL_MS_MAX) };
       return fields.length === 4 ? grant : { ...grant, id: wantLeaseId(fields[4]) };

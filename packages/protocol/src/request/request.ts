@@ -189,6 +189,8 @@ export interface ExpiryListRequest extends RequestFields {
   readonly op: typeof Op.expiryList;
   /** The `next` cursor of the previous page. */
   readonly after: Uint8Array | null;
+  /** Lists the keys of a range as they were at a revision, in key order. `next` is then the start of the rest. */
+  readonly past?: { readonly range: KeyRange; readonly revision: number };
 }
 
 export type ClientRequest =

@@ -1,19 +1,23 @@
 import { dueTimeOf } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import {
+  EVERYTHING,
   Op,
   authQueryReply,
   catalogReply,
+  expiryListReply,
   getReply,
   keyTimeToLiveReply,
   leaseListReply,
   leaseTimeToLiveReply,
   rangeReply,
   replyBytes,
+  singleKey,
 } from "@raftkv/protocol";
 import type {
   AuthQueryRequest,
   CatalogRequest,
+  ExpiryListRequest,
   GetRequest,
   KeyTimeToLiveRequest,
   LeaseListRequest,
@@ -112,6 +116,10 @@ export class Reads {
         return this.#lease(request, requester, data);
       case Op.keyTimeToLive:
         return timeToLiveOf(request, data);
+      case Op.expiryList:
+        return request.past === undefined
+          ? listingReply(request, data, requester.login, context)
+          : this.#pastExpiry(requestId, request.past, requester, data, context);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
         if ("code" in view) return view;
@@ -135,6 +143,29 @@ export class Reads {
       : this.#held.rangeList(requester, store, { ...query, revision }));
     // The scan stops early once the read is no longer wanted, so its result may be incomplete.
     return context.isWanted() ? rangeReply(requestId, found.revision, found) : TOO_LATE;
+  }
+
+  /** The store indexes only the current expiry times, so those of a past revision are read from the keys. */
+  async #pastExpiry(
+    requestId: number,
+    past: NonNullable<ExpiryListRequest["past"]>,
+    requester: Requester,
+    { group, machine, store }: ServingData,
+    context: ReadContext,
+  ): Promise<Answer> {
+    const { limits } = this.#options;
+    const page = queryOf({ ...EVERYTHING, ...past, keysOnly: true }, limits);
+    const query = { ...page, revision: past.revision, isWanted: () => context.isWanted() };
+    const found = await this.#held.rangeList(requester, store, query);
+    if (!context.isWanted()) return TOO_LATE;
+    const entries = found.entries.toArray();
+    const elapsedMs = group.logTimeMs + machine.calendar.skippedMs;
+    const keys = entries.flatMap(({ key, lease }) => {
+      const dueMs = dueTimeOf(lease);
+      return dueMs === null ? [] : [{ key, remainingMs: Math.max(0, dueMs - elapsedMs) }];
+    });
+    const last = found.more ? entries.at(-1) : undefined;
+    return expiryListReply(requestId, keys, last === undefined ? null : singleKey(last.key).end);
   }
 
   async #lease(

@@ -1,5 +1,6 @@
 // The reads and watches of the workload `history`.
 import { RaftKvError, get } from "@raftkv/client";
+import { expiringKeysAt } from "@raftkv/client/internal";
 import type { Client, Operation } from "@raftkv/client";
 import type { OpResult } from "@raftkv/fsm";
 import { contains, isDue } from "@raftkv/kit/model";
@@ -43,6 +44,20 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
   const range = requests.range();
   // A node keeps a revision readable for a client that has read a range at it, even after a compaction.
   const from = since(isStale || (revision > 0 && revision < ledger.last.floor));
+  if (revision > 0 && !isStale && random.chance(0.3)) {
+    const list = async (): Promise<Uint8Array[]> => {
+      const keys: Uint8Array[] = [];
+      for await (const { key } of expiringKeysAt(client, (get(range).op as TxnGet).range, { revision }))
+        keys.push(key);
+      return keys;
+    };
+    const expiring = expected(get(range), ({ entries }) =>
+      entries
+        .map(({ key }) => key)
+        .filter((key) => isDue(ledger.model.keysAt(revision).get(key)?.lease ?? 0)),
+    );
+    return examiner.read({ expiring: range, revision }, list, expiring, from);
+  }
   if (random.chance(0.2)) {
     const count = expected(get(range, { countOnly: true }), (found) => found.count);
     return examiner.read({ count: range, ...options }, () => client.count(range, options), count, from);

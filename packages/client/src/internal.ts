@@ -1,0 +1,2 @@
+// What raftkv's other packages need from the client. Nothing here is promised to programs.
+export { expiringKeysAt } from "./expiring-keys.js";
