@@ -3,6 +3,7 @@ import { runCommandLine } from "./command-line.js";
 import { ENDING_SIGNALS, endAsFirstProcessBy, hasHandler } from "./ending-signals.js";
 import { EXIT } from "./exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
+import { needsReader } from "./output/reader-gone.js";
 
 const isNode = process.argv[2] === "node";
 // A node does not exit on SIGHUP as a container's PID 1, because tools send that signal to request a reload.
@@ -12,8 +13,8 @@ endAsFirstProcessBy(isNode ? ["SIGINT", "SIGTERM"] : ENDING_SIGNALS);
 const output: { exit: number | null } = { exit: null };
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (output.exit !== null) return;
-  // A reader that closes the pipe early, as in `raftkv kv get k | head -c 1`, is not an error.
-  output.exit = error.code === "EPIPE" ? EXIT.done : EXIT.refused;
+  // A reader that closes the pipe early, as in `raftkv kv get k | head -c 1`, is not an error, except for a backup.
+  output.exit = error.code === "EPIPE" && !needsReader(process.stdout) ? EXIT.done : EXIT.refused;
   if (output.exit !== EXIT.done)
     process.stderr.write(`error: standard output: ${error.message} (${error.code ?? "EIO"})\n`);
   // Some commands clean up on SIGHUP, by stopping nodes or deleting files. Emitting SIGHUP runs that cleanup now.

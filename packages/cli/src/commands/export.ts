@@ -7,9 +7,12 @@ import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
+import { whatWasMissed } from "../export/missed-keys.js";
+import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
 import { counted, wholeNumber } from "../input/numbers.js";
+import { demandReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "./kv/chunks.js";
@@ -33,6 +36,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `exporting {bar} {percentage}% of ${total} keys`,
   });
+  demandReader(context);
   const done = await withClient(context, argv, async (client, timeoutMs) => {
     const { ExportLines } = await import("../export/export-lines.js");
     const lines = new ExportLines(client, timeoutMs);
@@ -44,8 +48,19 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     } finally {
       progress.end();
     }
+    const missed = await whatWasMissed(client, {
+      span: spanOf(keys),
+      key: key === undefined ? null : argumentBytes("KEY", key, argv.keyEncoding),
+      isSingleKey: !argv.prefix && !argv.fromKey && argv.end === undefined,
+      isEmpty: lines.counts.keys + lines.counts.streams === 0,
+      asked,
+    });
+    if (missed !== null) lines.warnings.push(missed);
     return lines;
   });
+  if (done.withLease > 0 && done.withLease === done.counts.keys)
+    done.warnings.push("every exported key has a lease, and an import skips such keys");
+  for (const text of done.warnings) context.err.write(`warning: ${text}\n`);
   const { leftOut } = done.counts;
   if (leftOut > 0)
     context.err.write(`warning: left out ${counted(leftOut, "chunk")} whose stream has been deleted\n`);

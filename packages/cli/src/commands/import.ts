@@ -1,25 +1,27 @@
-import { createReadStream, openSync, statSync } from "node:fs";
-import type { Readable } from "node:stream";
 import type { Client, Operation } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { unescapeText } from "../input/arguments.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { findEndpoints } from "../connect/endpoints.js";
 import { dataInput } from "../connect/login.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
-import { fileArgument } from "../input/directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
+import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import { naming, quoted } from "../export/naming.js";
 import { StreamImport } from "../export/stream-import.js";
 import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
 import type { FromEtcdArguments } from "../from-etcd/options.js";
+import { unescapeText } from "../input/arguments.js";
+import { isStandardInput } from "../input/standard-input.js";
 import { ExportReader } from "../input/export-reader.js";
 import type { ExportEntry } from "../input/export-reader.js";
+import { openInput } from "../input/named-input.js";
+import type { NamedInput } from "../input/named-input.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
@@ -33,18 +35,12 @@ interface ImportArguments extends ClusterOptions, FromEtcdArguments {
 const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
-function inputOf(context: Context, argv: ImportArguments): Readable {
-  const file = unescapeText(argv.file);
-  if (file === "-") return dataInput(argv, context);
-  const path = fileArgument(context, "FILE", file);
-  try {
-    if (statSync(path).isDirectory()) throw usageError(`${file} is a directory`, "BAD_INPUT");
-    // The file is opened synchronously, because a stream would emit the error before it has a listener.
-    return createReadStream(path, { fd: openSync(path, "r") });
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    throw usageError(code === "ENOENT" ? `there is no file ${file}` : message, "BAD_INPUT");
-  }
+/** Returns the lines of an export. Text of no known kind is read as one, so that the error names the bad line. */
+async function exportIn(input: NamedInput, warn: (text: string) => void): Promise<AsyncIterable<unknown>> {
+  const { chunks, kind, name } = input;
+  if (kind === null || kind.id === "export" || kind.id === "text") return chunks;
+  if (kind.id === "etcd-json") return exportOfEtcdJson(input, warn);
+  throw usageError(`${name} is ${kind.says}`, "BAD_INPUT");
 }
 
 interface Target {
@@ -56,7 +52,7 @@ interface Target {
 /** Imports all entries and returns the number of keys. At a bad line, writes the earlier lines and throws BAD_INPUT. */
 async function putAll(
   reader: ExportReader,
-  input: Readable,
+  input: AsyncIterable<unknown>,
   { batches, client, putOf }: Target,
   progress: ProgressBar,
 ) {
@@ -94,7 +90,23 @@ async function putAll(
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
-  const input = inputOf(context, argv);
+  // This call fails early if there is no cluster, before the command waits for its input.
+  if (isStandardInput(unescapeText(argv.file))) findEndpoints(argv.endpoints, context.env, context.cwd);
+  const input = await openInput(context, argv.file, () => dataInput(argv, context));
+  try {
+    const lines = await exportIn(input, (text) => context.err.write(`warning: ${text}\n`));
+    return await importLines(context, argv, lines, keysMax);
+  } finally {
+    input.close();
+  }
+}
+
+async function importLines(
+  context: Context,
+  argv: ImportArguments,
+  input: AsyncIterable<unknown>,
+  keysMax: number,
+): Promise<ExitCode> {
   const progress = new ProgressBar(context.err, {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `importing {bar} {percentage}% of ${total} keys`,
@@ -126,6 +138,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   });
   if (reader.withLease > 0) context.err.write(`left out ${counted(reader.withLease, "key")} with a lease\n`);
   const { records, streams } = reader;
+  if (reader.count + streams === 0) context.err.write("warning: the input holds no keys\n");
   if (argv.json) sayJson(context, streams === 0 ? { keys } : { keys, streams, records });
   else say(context, `imported ${contentsOf({ keys, streams, records })}`);
   return EXIT.done;
@@ -140,7 +153,7 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
         .positional("file", {
           type: "string",
           default: "-",
-          describe: "a file written by `export`, or - for standard input",
+          describe: "the output of `export` or `etcdctl get -w json`, plain or in gzip; - for standard input",
         })
         .option("batch", textOption("the maximum number of keys per transaction", String(BATCH_KEYS)))
         .epilogue(
@@ -148,7 +161,7 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
             "are skipped. A failed import may have written some of the keys, and it is safe to run it again.",
         )
         .example("$0 import all.jsonl", "import the output of `raftkv export`")
-        .example("gunzip -c users.jsonl.gz | $0 import --json", '{"keys":1042}')
+        .example("$0 import users.jsonl.gz --json", '{"keys":1042}')
         .example(
           "$0 import --from-etcd 10.0.0.1:2379 --follow",
           "copy an etcd cluster and follow its changes until Ctrl-C",

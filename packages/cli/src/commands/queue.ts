@@ -2,6 +2,7 @@ import type { Client, DeadJob, Queue, QueueCounts } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { dataInput } from "../connect/login.js";
 import type { Chosen, Context } from "../context.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
@@ -9,8 +10,8 @@ import type { ExitCode } from "../exit-codes.js";
 import { shownBytes } from "../input/byte-text.js";
 import { parseLongDuration } from "../input/duration.js";
 import { counted, wholeNumber } from "../input/numbers.js";
-import { readValue } from "../input/standard-input.js";
-import { say, sayJson, sayTable, textOf } from "../output/output.js";
+import { readText } from "../input/standard-input.js";
+import { say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 import { nonEmptyText } from "./stream/options.js";
 
@@ -88,10 +89,11 @@ async function show(context: Context, argv: QueueArguments & Texts<"limit">): Pr
   return EXIT.done;
 }
 
-async function dataOf(context: Context, given: string | undefined): Promise<unknown> {
-  const text = given === undefined ? textOf(await readValue(context.input)) : nonEmptyText("DATA", given);
+async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
+  const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
+  const text = given === "-" ? await readText(dataInput(argv, context)) : given;
   try {
-    return JSON.parse(text?.replace(/^\uFEFF/, "") ?? "", (_, value: unknown) => {
+    return JSON.parse(text.replace(/^\uFEFF/, ""), (_, value: unknown) => {
       if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
       throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
     });
@@ -111,7 +113,7 @@ async function add(
     attempts: argv.attempts === undefined ? undefined : wholeNumber("--attempts", argv.attempts, 1),
     backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
   };
-  const data = await dataOf(context, argv.data);
+  const data = await dataOf(context, argv);
   const { added, id } = await withQueue(context, argv, (queue) => queue.add(data, options));
   if (!added)
     throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
@@ -194,7 +196,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
         named(command)
           .positional("data", {
             type: "string",
-            describe: "the job's data as JSON; by default, standard input",
+            describe: "the job's data as JSON; by default, or with -, standard input",
           })
           .option("id", textOption("add the job only if no other job has this id", "a random id"))
           .option("delay", textOption("the time before the job may begin: 30s, 2h, 7d", "none"))

@@ -11,7 +11,11 @@ import { inspect } from "./snapshot/inspect.js";
 import { restore } from "./snapshot/restore.js";
 import { save } from "./snapshot/save.js";
 
-const fileOption = { type: "string", demandOption: true, describe: "a saved snapshot" } as const;
+const fileOption = {
+  type: "string",
+  demandOption: true,
+  describe: "a saved snapshot, plain or in gzip; - for standard input",
+} as const;
 
 export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser
@@ -21,7 +25,10 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
       "save a snapshot of the running cluster",
       (command) =>
         endpointOptions(command)
-          .positional("file", { ...fileOption, describe: "the output file, which is written atomically" })
+          .positional("file", {
+            ...fileOption,
+            describe: "the output file, which is written atomically; - for standard output",
+          })
           .option(
             "timeout",
             timeoutOption("5s", "how long to wait for a node to respond or to send more data"),

@@ -14,6 +14,9 @@ export class ExportLines {
   /** The expected number of keys and records, for the progress bar. */
   total = 0;
   readonly counts = { keys: 0, streams: 0, records: 0, leftOut: 0 };
+  /** The number of keys with a lease, which an import skips. */
+  withLease = 0;
+  readonly warnings: string[] = [];
   readonly #client: Client;
   readonly #timeoutMs: number;
   /** The streams, keyed by their names in Latin-1. `isBegun` is set once the stream's own line is written. */
@@ -27,7 +30,11 @@ export class ExportLines {
   /** Yields the export one page at a time. @param asked the revision to export, or 0 for the current one. */
   async *pages(span: Span, asked: number): AsyncGenerator<string, void, undefined> {
     const [client, timeoutMs] = [this.#client, this.#timeoutMs];
-    const lifetimes = await Lifetimes.read(client, span, asked, timeoutMs);
+    const lifetimes = await Lifetimes.read(client, span, {
+      asked,
+      timeoutMs,
+      warn: (text) => this.warnings.push(text),
+    });
     const { revision } = lifetimes;
     // The streams are listed after the revision is chosen, so that none is missed.
     const streams = await streamsIn(client, span, { timeoutMs });
@@ -51,6 +58,7 @@ export class ExportLines {
 
   #keyLine(kv: KeyValue<Uint8Array>, lifetimes: Lifetimes): string {
     this.counts.keys += 1;
+    if (kv.lease !== 0) this.withLease += 1;
     return entryLine(kv, lifetimes.remainingMs(kv));
   }
 

@@ -1,13 +1,16 @@
-import type { Client, KeyValue } from "@raftkv/client";
+import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
+import { expiringKeysAt } from "@raftkv/client/internal";
+import { counted } from "../input/numbers.js";
 import { isIn, unlessTooOld } from "../commands/kv/chunks.js";
 import type { Span } from "../commands/kv/chunks.js";
 
 type Remaining = ReadonlyMap<string, number>;
 
 /**
- * The remaining lifetimes of the keys in an export. The cluster can list the expiring keys only as they are now, not at
- * a past revision. They are therefore listed twice, before and after the export's revision is chosen. The first listing
- * covers the keys that expire before the second, and the second covers the keys written since the first.
+ * The remaining lifetimes of the keys in an export. For a past revision, the leader reads them from the keys. For the
+ * present, its index of expiring keys is cheaper, and is listed twice, before and after the export's revision is
+ * chosen. The first listing covers the keys that expire before the second, and the second covers the keys written
+ * since the first.
  */
 export class Lifetimes {
   readonly revision: number;
@@ -28,15 +31,37 @@ export class Lifetimes {
   }
 
   /** @param asked the revision to export, or 0 for the current one. */
-  static async read(client: Client, span: Span, asked: number, timeoutMs: number): Promise<Lifetimes> {
+  static async read(
+    client: Client,
+    span: Span,
+    { asked, timeoutMs, warn }: { asked: number; timeoutMs: number; warn: (text: string) => void },
+  ): Promise<Lifetimes> {
     const revisionAt = async (revision: number): Promise<number> =>
       (await client.getRange(span, { limit: 1, keysOnly: true, revision, timeoutMs })).revision;
-    const list = async (): Promise<Remaining> => {
+    const list = async (
+      keys: AsyncIterable<ExpiringKey> = client.expiringKeys({ timeoutMs }),
+    ): Promise<Remaining> => {
       const found = new Map<string, number>();
-      for await (const { key, remainingMs } of client.expiringKeys({ timeoutMs }))
+      for await (const { key, remainingMs } of keys)
         if (isIn(span, key)) found.set(nameOf(key), Math.max(1, remainingMs));
       return found;
     };
+    if (asked !== 0) {
+      const past = await unlessTooOld(
+        list(expiringKeysAt(client, span, { revision: asked, timeoutMs })),
+        null,
+      );
+      if (past === null)
+        warn(
+          "the leader is older than 0.4.0: a key that has been deleted or changed since is exported without its TTL",
+        );
+      else {
+        const expired = [...past.values()].filter((remainingMs) => remainingMs === 1).length;
+        if (expired > 0)
+          warn(`the TTL of ${counted(expired, "key")} has run out since: an import lets them expire at once`);
+        return new Lifetimes([asked, asked], [past, past], 0);
+      }
+    }
     const revisionBefore = await revisionAt(asked);
     const beganMs = performance.now();
     const before = await unlessTooOld(list(), new Map());

@@ -1,4 +1,3 @@
-import type { Readable } from "node:stream";
 import { LINE_FIELDS, parseExportLine } from "../export-format.js";
 import type { FurtherCounts } from "../export-format.js";
 import { badLine, fieldsOf } from "../export/line-fields.js";
@@ -43,7 +42,9 @@ export class ExportReader {
   }
 
   /** Yields the keys, streams and records to import, in order. @throws {CliError} BAD_INPUT, TOO_LARGE. */
-  async *entries(input: Readable): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
+  async *entries(
+    input: AsyncIterable<unknown>,
+  ): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
     const unknown = new UnknownFields(this.#warn);
     let headNumber: number | null = null;
     for await (const { text, number } of linesOf(input)) {

@@ -1,4 +1,3 @@
-import type { Readable } from "node:stream";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import { ENCODING_BYTES, decodeText, encodingOf, whyNoText } from "./text.js";
@@ -24,7 +23,7 @@ export interface Line {
  * @throws {CliError} BAD_INPUT if the input is unreadable or not text, or TOO_LARGE if a line is too long.
  */
 export async function* linesOf(
-  input: Readable,
+  input: AsyncIterable<unknown>,
   bytesMax: number = LINE_BYTES_MAX,
 ): AsyncGenerator<Line, void, undefined> {
   let number = 0;
@@ -67,7 +66,7 @@ function lineEnd(bytes: Buffer, newline: Buffer): number {
 
 /** Yields the input in pieces that are aligned to code units, wherever the pipe happened to split it. */
 async function* piecesOf(
-  input: Readable,
+  input: AsyncIterable<unknown>,
 ): AsyncGenerator<{ readonly bytes: Buffer; readonly encoding: TextEncoding }, void, undefined> {
   let encoding: TextEncoding | null = null;
   let held: Buffer = Buffer.alloc(0);
@@ -97,6 +96,7 @@ async function next(chunks: AsyncIterator<unknown>): Promise<Buffer | null> {
     const { done = false, value } = await chunks.next();
     return done ? null : Buffer.from(value as Uint8Array);
   } catch (error) {
+    if (error instanceof CliError) throw error;
     throw usageError(`the input cannot be read: ${(error as Error).message}`, "BAD_INPUT");
   }
 }

@@ -5,7 +5,7 @@ import type { Context } from "../context.js";
 import { fileArgument } from "./directory-argument.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
-import { HEAD_BYTES, describeDirectory, kindOf } from "./file-kinds.js";
+import { HEAD_BYTES, describeDirectory, kindOf, roughKindOf } from "./file-kinds.js";
 import type { FileKind } from "./file-kinds.js";
 import { chunksOf } from "./json-lines.js";
 import { isStandardInput } from "./standard-input.js";
@@ -26,7 +26,11 @@ export interface NamedInput {
 /** The compressed bytes are cut off or damaged. */
 export class BrokenGzipError extends CliError {
   constructor(name: string, cause: Error) {
-    super("BAD_INPUT", EXIT.usage, `${name} is compressed with gzip, but is cut off or damaged: ${cause.message}`);
+    super(
+      "BAD_INPUT",
+      EXIT.usage,
+      `${name} is compressed with gzip, but is cut off or damaged: ${cause.message}`,
+    );
   }
 }
 
@@ -80,7 +84,7 @@ async function recognize(input: AsyncGenerator<Buffer>): Promise<Pick<NamedInput
     yield head;
     yield* input;
   }
-  return { kind: kindOf(head), chunks: chunks() };
+  return { kind: kindOf(head) ?? roughKindOf(head), chunks: chunks() };
 }
 
 async function* gunzipped(name: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -6,6 +6,7 @@ import type { Context } from "../context.js";
 import { fileArgument } from "./directory-argument.js";
 import { endBy } from "../ending-signals.js";
 import { usageError } from "../errors.js";
+import { isStandardInput } from "./standard-input.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
 /** The size limit for a password file. The client library enforces a smaller limit on the password itself. */
@@ -17,10 +18,12 @@ const FILE_BYTES_MAX = 64 * 1024;
  * @throws {CliError} USAGE. The message omits the path, in case the user passed the password itself by mistake.
  */
 export async function readPassword(context: Context, setting: string, path: string): Promise<string> {
-  const what = path === "-" ? `standard input (${setting})` : `the file of ${setting}`;
+  const what = isStandardInput(path) ? `standard input (${setting})` : `the file of ${setting}`;
   let bytes = Buffer.alloc(0);
   try {
-    const source = path === "-" ? context.input : createReadStream(fileArgument(context, setting, path));
+    const source = isStandardInput(path)
+      ? context.input
+      : createReadStream(fileArgument(context, setting, path));
     for await (const chunk of source) {
       bytes = Buffer.concat([bytes, Buffer.from(chunk as Uint8Array)]);
       if (bytes.length > FILE_BYTES_MAX) break;

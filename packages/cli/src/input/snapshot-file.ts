@@ -28,12 +28,14 @@ export async function withSnapshotFile<T>(
   try {
     input = await openInput(context, shielded);
     const { kind, name, plainPath } = input;
-    // A file of no known kind may be a snapshot with a damaged head, which the verification reports.
-    if (kind !== null && kind.id !== "snapshot")
+    // Binary data of no known kind may be a snapshot with a damaged head, which the verification reports.
+    if (kind !== null && kind.id !== "snapshot" && kind.id !== "binary")
       throw new CliError("NOT_A_SNAPSHOT", EXIT.negative, `${name} is ${kind.says}`);
     return await (plainPath === null ? withCopy(input, (path) => body(path, true)) : body(plainPath, false));
   } catch (error) {
-    throw error instanceof BrokenGzipError ? new CliError("SNAPSHOT_DAMAGED", EXIT.negative, error.message) : error;
+    throw error instanceof BrokenGzipError
+      ? new CliError("SNAPSHOT_DAMAGED", EXIT.negative, error.message)
+      : error;
   } finally {
     input?.close();
   }

@@ -2,6 +2,8 @@ import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
+import { kindOf } from "./file-kinds.js";
+import { decodeText, encodingOf, whyNoText } from "./text.js";
 
 /** The upper bound of a node's `--max-value-bytes`, so no cluster accepts a larger value. */
 const VALUE_BYTES_MAX = 256 * 1024 * 1024;
@@ -33,7 +35,10 @@ function failing(why: string): Readable {
 }
 
 /** Reads the whole input as one value. Throws BAD_INPUT if reading fails, and TOO_LARGE above `bytesMax`. */
-export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_MAX): Promise<Buffer> {
+export async function readValue(
+  input: AsyncIterable<unknown>,
+  bytesMax: number = VALUE_BYTES_MAX,
+): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   try {
@@ -44,6 +49,7 @@ export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_
       chunks.push(part);
     }
   } catch (error) {
+    if (error instanceof CliError) throw error;
     throw usageError(`standard input cannot be read: ${(error as Error).message}`, "BAD_INPUT");
   }
   if (bytes <= bytesMax) return Buffer.concat(chunks);
@@ -52,4 +58,18 @@ export async function readValue(input: Readable, bytesMax: number = VALUE_BYTES_
     EXIT.refused,
     `standard input has more than ${bytesMax} bytes, the most that any cluster accepts`,
   );
+}
+
+/**
+ * Reads the whole input as text in UTF-8 or UTF-16.
+ * @param advice ends the message about bytes that are not text. @throws {CliError} BAD_INPUT, TOO_LARGE.
+ */
+export async function readText(input: Readable, advice = ""): Promise<string> {
+  const bytes = await readValue(input);
+  const encoding = encodingOf(bytes);
+  const text = decodeText(bytes, encoding);
+  const kind = text === null || text.includes("\0") ? kindOf(bytes) : null;
+  if (kind !== null) throw usageError(`standard input is ${kind.says}`, "BAD_INPUT");
+  if (text === null) throw usageError(`standard input ${whyNoText(encoding)}${advice}`, "BAD_INPUT");
+  return text;
 }

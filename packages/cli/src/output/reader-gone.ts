@@ -50,3 +50,14 @@ function watchPipe(): void {
 function readerGone(): void {
   process.stdout.emit("error", Object.assign(new Error("the reader has gone"), { code: "EPIPE" }));
 }
+
+const NEEDS_READER = new WeakSet<Output["out"]>();
+
+/** Makes a closed pipe an error, for a command whose output is of use only if it is complete. */
+export function demandReader({ out }: Output): void {
+  NEEDS_READER.add(out);
+}
+
+export function needsReader(out: Output["out"]): boolean {
+  return NEEDS_READER.has(out);
+}

@@ -1,6 +1,8 @@
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import type { World } from "../support/captured.js";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { oneNode } from "../support/one-node.js";
 
 /** Several pages, and many times what is printed at one time. */
@@ -39,5 +41,72 @@ describe("an export that takes long", () => {
     expect(entries).to.have.length(KEYS);
     const values = new Set(entries.map((line) => (JSON.parse(line) as { value: string }).value));
     expect([...values]).to.deep.equal([old]);
+  });
+});
+
+describe("an export", () => {
+  const { json, must, run } = commandsOnOneNode();
+  const warning = async (line: string): Promise<string> => {
+    const { code, err } = await run(line.split(" "));
+    expect(code, err).to.equal(0);
+    return /^warning: .*/m.exec(err)?.[0] ?? "";
+  };
+  const ttlsIn = (text: string): Map<string, number> =>
+    new Map(
+      text
+        .trimEnd()
+        .split("\n")
+        .slice(1, -1)
+        .map((line) => JSON.parse(line) as { key: string; ttlMs?: number })
+        .map(({ key, ttlMs = 0 }) => [key, Math.ceil(ttlMs / 3_600_000)]),
+    );
+
+  it("says why it holds nothing of what was meant", async () => {
+    expect(await warning("export")).to.include("the cluster has no keys");
+    const { revision } = await json("kv put other 1");
+    await must("kv put user/1 ann");
+    expect(await warning("export user/")).to.include("add --prefix");
+    expect(await warning("export all.jsonl")).to.include("use > FILE");
+    expect(await warning("export user/* --prefix")).to.include("not a wildcard");
+    expect(await warning("export users/ --prefix")).to.include("no key matches");
+    expect(await warning(`export user/ --prefix --revision ${String(revision)}`)).to.include("written after");
+    for (const line of ["export", "export user/1", "export user/ --prefix"])
+      expect(await warning(line)).to.equal("");
+  });
+
+  it("of a past revision has the times to live of that revision, on every page", async () => {
+    const many = Array.from({ length: 12_000 }, (_, at) => ({
+      key: `s/many/${at}`,
+      value: "",
+      ttlMs: 3_600_000,
+    }));
+    const lines = [{ format: "raftkv-export", version: 2, revision: 1, keys: many.length }, ...many];
+    const text = [...lines, { end: true, keys: many.length }].map((line) => JSON.stringify(line)).join("\n");
+    await must("import", { input: Buffer.from(text) });
+    await must("kv put s/deleted v --ttl 2h");
+    await must("kv put s/made-permanent v --ttl 3h");
+    const { revision } = await json("kv put s/was-permanent v");
+    await must("kv del s/ s/n");
+    await must("kv put s/made-permanent v");
+    await must("kv put s/was-permanent v --ttl 1h");
+    await must("import", {
+      input: Buffer.from(await must(`export s/ --prefix --revision ${String(revision)}`)),
+    });
+    const hours = [
+      ["s/deleted", 2],
+      ["s/made-permanent", 3],
+      ["s/was-permanent", 0],
+    ] as const;
+    expect(ttlsIn(await must("export s/ --prefix"))).to.deep.equal(
+      new Map<string, number>([...hours, ...many.map(({ key }) => [key, 1] as const)]),
+    );
+  });
+
+  it("of a past revision does not revive a key that has expired since", async () => {
+    const { revision } = await json("kv put brief v --ttl 1ms");
+    await until("the key has expired", async () => (await run(["kv", "get", "brief"])).code === 1 || null);
+    const { err, out } = await run(["export", "brief", "--revision", String(revision)]);
+    expect(out.toString()).to.include('"ttlMs":1}');
+    expect(err).to.include("has run out");
   });
 });

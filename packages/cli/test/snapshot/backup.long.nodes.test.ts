@@ -234,6 +234,8 @@ describe("a backup of a cluster (R23, S10)", () => {
     expect(alone).to.include({ code: 3 });
     expect(alone.err).to.contain("no leader confirmed a read");
     expect(readdirSync(directory()), "nothing is left").to.deep.equal([]);
-    expect(await save("n1", "--consistency", "serializable")).to.include({ code: 0, err: "" });
+    const stale = await save("n1", "--consistency", "serializable");
+    expect(stale.code).to.equal(0);
+    expect(stale.err).to.match(/^warning: the snapshot holds no keys.*\n$/);
   });
 });

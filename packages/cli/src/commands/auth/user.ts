@@ -6,6 +6,7 @@ import type { Chosen, Context } from "../../context.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
+import { isStandardInput } from "../../input/standard-input.js";
 import { unescapeText } from "../../input/arguments.js";
 import { newPassword } from "../../input/password.js";
 import { sayJson, sayTable } from "../../output/output.js";
@@ -40,7 +41,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   const user = withoutPassword("NAME", nameOf("NAME", argv.name));
   if (noPassword && file !== undefined)
     throw usageError("--no-password and --new-password-file cannot be used together");
-  if (file !== undefined && unescapeText(file) === "-") dataInput(argv, context);
+  if (file !== undefined && isStandardInput(unescapeText(file))) dataInput(argv, context);
   // Prompt for the caller's own password before the new one, which is the order that people expect.
   await findLogin(argv, context);
   const password = noPassword ? null : await newPassword(context, user, file);

@@ -1,13 +1,64 @@
+import type { DeleteResult, Range } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { Chosen, Context } from "../../context.js";
+import { CliError, usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
+import type { ExitCode } from "../../exit-codes.js";
 import { keysOf } from "../../input/key-arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+import type { Encoding } from "../../input/byte-text.js";
 import { keyValueJson, keyValueLine } from "../../output/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";
+import { spanOf } from "./chunks.js";
+import { deleteInSteps } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";
+
+interface DelArguments extends ClusterOptions, KeyArguments {
+  readonly prev: boolean;
+  readonly inSteps: boolean;
+  readonly valueEncoding: Encoding;
+}
+
+async function remove(
+  context: Context,
+  argv: DelArguments,
+  keys: Uint8Array | Range<Uint8Array>,
+): Promise<DeleteResult<Uint8Array>> {
+  if (argv.inSteps) {
+    if (keys instanceof Uint8Array)
+      throw usageError("--in-steps needs a range: add --prefix, --from-key or END");
+    if (argv.prev) throw usageError("--in-steps and --prev cannot be used together: `export` the keys first");
+    return deleteInSteps(context, argv, spanOf(keys));
+  }
+  try {
+    return await withClient(context, argv, (client, timeoutMs) =>
+      client.delete(keys, { previous: argv.prev, timeoutMs }),
+    );
+  } catch (error) {
+    if (!(error instanceof CliError) || !error.message.includes("rangeDeleteKeysMax")) throw error;
+    const advice = "nothing was deleted; add --in-steps to delete any number of keys, in several revisions";
+    throw new CliError(error.code, error.exitCode, `${error.message}; ${advice}`);
+  }
+}
+
+async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
+  const keys = keysOf(argv);
+  const { revision, deleted, previous = [] } = await remove(context, argv, keys);
+  if (deleted === 0) throw keyNotFound();
+  if (argv.json) {
+    const facts = { revision, deleted };
+    sayJson(context, argv.prev ? { ...facts, previous: previous.map(keyValueJson) } : facts);
+    return EXIT.done;
+  }
+  const what = keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`;
+  say(context, `${what}, revision ${revision}`);
+  for (const kv of previous) context.out.write(keyValueLine(kv, argv));
+  return EXIT.done;
+}
 
 export function delCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
   return parser.command(
@@ -16,30 +67,16 @@ export function delCommand(parser: Argv, context: Context, chosen: Chosen): Argv
     (command) =>
       rangeOptions(command)
         .option("prev", flagOption("also print the deleted keys and values"))
+        .option(
+          "in-steps",
+          flagOption("delete a range of any size, not atomically; --timeout is for each step"),
+        )
         .example("$0 kv del greeting", "exits with 1 if the key does not exist")
         .example("$0 kv del user/ --prefix", "all keys that start with `user/`")
+        .example("$0 kv del log/ --prefix --in-steps", "millions of keys; run it again if it is interrupted")
         .example("$0 kv del a c", "all keys from `a` up to, but excluding, `c`"),
     (argv) => {
-      chosen.action = async () => {
-        const keys = keysOf(argv);
-        const {
-          revision,
-          deleted,
-          previous = [],
-        } = await withClient(context, argv, (client, timeoutMs) =>
-          client.delete(keys, { previous: argv.prev, timeoutMs }),
-        );
-        if (deleted === 0) throw keyNotFound();
-        if (argv.json) {
-          const facts = { revision, deleted };
-          sayJson(context, argv.prev ? { ...facts, previous: previous.map(keyValueJson) } : facts);
-          return EXIT.done;
-        }
-        const what = keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`;
-        say(context, `${what}, revision ${revision}`);
-        for (const kv of previous) context.out.write(keyValueLine(kv, argv));
-        return EXIT.done;
-      };
+      chosen.action = () => del(context, argv);
     },
   );
 }

@@ -7,11 +7,11 @@ import { findEndpoints } from "../../connect/endpoints.js";
 import { usageError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { decodeText, encodingOf, whyNoText } from "../../input/text.js";
 import { keyValueJson, keyValueLine } from "../../output/key-value-text.js";
 import type { Encodings, FoundKey } from "../../output/key-value-text.js";
 import { say, sayJson } from "../../output/output.js";
-import { readValue } from "../../input/standard-input.js";
+import { kindOf } from "../../input/file-kinds.js";
+import { readText } from "../../input/standard-input.js";
 import { parseTxnJson } from "../../txn/json-form.js";
 import { txnOf } from "../../txn/plan.js";
 import type { TxnPlan } from "../../txn/plan.js";
@@ -31,15 +31,10 @@ async function readPlan(context: Context, argv: ClusterOptions): Promise<TxnPlan
     findEndpoints(argv.endpoints, context.env, context.cwd);
     context.err.write(HINT);
   }
-  const bytes = await readValue(input);
-  const encoding = encodingOf(bytes);
-  const text = decodeText(bytes, encoding);
-  if (text === null)
-    throw usageError(
-      `standard input ${whyNoText(encoding)}; \\xHH or base64 can express other bytes`,
-      "BAD_INPUT",
-    );
+  const text = await readText(input, "; \\xHH or base64 can express other bytes");
   if (text.trim() === "") throw usageError("standard input is empty: expected a transaction", "BAD_INPUT");
+  const kind = kindOf(Buffer.from(text));
+  if (kind !== null) throw usageError(`standard input is ${kind.says}`, "BAD_INPUT");
   const warn = (line: string): void => void context.err.write(`warning: ${line}\n`);
   return text.trimStart().startsWith("{") ? parseTxnJson(text, warn) : parseTxnText(text);
 }

@@ -1,33 +1,20 @@
-import { randomBytes } from "node:crypto";
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  openSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
 import type { IncomingMessage } from "node:http";
-import { basename, dirname, join } from "node:path";
 import type { SnapshotFileParser } from "@raftkv/node";
 import { unescapeText } from "../../input/arguments.js";
 import { splitAddress } from "../../connect/address.js";
 import { denialOf, probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
-import { fileArgument } from "../../input/directory-argument.js";
 import { parseDuration } from "../../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "../../connect/endpoints.js";
 import type { ClusterIdArgument } from "../../connect/endpoints.js";
-import { endBy } from "../../ending-signals.js";
-import { CliError, usageError } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { endpointsOfOneCluster } from "../../output/node-table.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { Progress } from "../../output/progress-lines.js";
+import { snapshotTarget } from "../../output/snapshot-target.js";
 import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
 import type { Login, LoginArguments } from "../../connect/login.js";
 import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
@@ -42,46 +29,27 @@ export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArg
 }
 
 const ERROR_BYTES_MAX = 64 * 1024;
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Downloads a snapshot to a temporary file, and renames the file once it is verified and synced. */
+/** Downloads a snapshot to a file, a pipe or standard output, and verifies it on the way. */
 export async function save(context: Context, argv: SaveArguments): Promise<ExitCode> {
-  const path = fileArgument(context, "FILE", unescapeText(argv.file));
-  requireWritable(path, argv);
-  // The name is random rather than based on the pid, because pids repeat across containers.
-  const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
+  const target = snapshotTarget(context, unescapeText(argv.file), argv.force);
   const timeoutMs = parseDuration("--timeout", argv.timeout);
-  const given = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
-  const endpoints = await endpointsOfOneCluster(given, wanted, {
-    timeoutMs,
-    tls: findTls(argv, context),
-    login: await findLogin(argv, context),
-  });
-  const file = openTemporary(temporary);
-  const onSignal = (signal: NodeJS.Signals): void => {
-    rmSync(temporary, { force: true });
-    unlisten();
-    endBy(signal);
-  };
-  const unlisten = (): void => SIGNALS.forEach((signal) => process.off(signal, onSignal));
-  for (const signal of SIGNALS) process.on(signal, onSignal);
-  try {
+  // The target is opened first, so that the reader of a named pipe does not wait for ever if no node answers.
+  const received = await target.fill(async (write) => {
+    const given = findEndpoints(argv.endpoints, context.env, context.cwd);
+    const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
+    const endpoints = await endpointsOfOneCluster(given, wanted, {
+      timeoutMs,
+      tls: findTls(argv, context),
+      login: await findLogin(argv, context),
+    });
     const { response, address } = await requestSnapshot(context, argv, endpoints, timeoutMs);
-    const parser = await receive(context, response, { address, file, timeoutMs });
-    requireWantedCluster(context, argv, { address, wanted }, parser);
-    fsyncSync(file);
-    closeSync(file);
-    requireWritable(path, argv);
-    renameSync(temporary, path);
-    syncDirectory(dirname(path));
-    return tell(context, argv, path, parser);
-  } catch (error) {
-    rmSync(temporary, { force: true });
-    throw error;
-  } finally {
-    unlisten();
-  }
+    const check = (parser: SnapshotFileParser): void =>
+      requireWantedCluster(context, argv, { address, wanted }, parser);
+    return receive(context, response, { address, timeoutMs, check, write });
+  });
+  // Standard output carries nothing but the snapshot.
+  return tell(target.path === "-" ? { ...context, out: context.err } : context, argv, target.path, received);
 }
 
 /** Rejects a snapshot from the wrong cluster. Another cluster may be using the ports of a stopped local cluster. */
@@ -98,36 +66,6 @@ function requireWantedCluster(
     EXIT.refused,
     `${address} belongs to cluster ${about?.clusterId}, not ${wanted}; nothing was saved${hint === null ? "" : `; ${hint}`}`,
   );
-}
-
-function requireWritable(path: string, { file, force }: SaveArguments): void {
-  if (!existsSync(path)) return;
-  const found = statSync(path);
-  // Only a regular file may be replaced, because the final rename would also replace a device such as `/dev/null`.
-  if (!found.isFile())
-    throw usageError(
-      `${file} is ${found.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
-      "BAD_OUTPUT",
-    );
-  if (!force)
-    throw usageError(`${file} exists: choose another file, or use --force to replace it`, "FILE_EXISTS");
-}
-
-function openTemporary(temporary: string): number {
-  try {
-    return openSync(temporary, "wx", 0o600);
-  } catch (error) {
-    throw usageError(`cannot create a file there: ${(error as Error).message}`, "BAD_OUTPUT");
-  }
-}
-
-function syncDirectory(path: string): void {
-  const directory = openSync(path, "r");
-  try {
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
 }
 
 /** Tries the endpoints in order and returns the first snapshot response. If all fail, the error lists each reason. */
@@ -194,16 +132,25 @@ async function refusal(response: IncomingMessage): Promise<string> {
   return (await whyNoTls(response)) ?? probeReason(body) ?? `it answered HTTP ${response.statusCode}`;
 }
 
-/** Writes the response to the file while verifying it. Fails if the node sends nothing for `timeoutMs`. */
+interface Download {
+  readonly address: string;
+  readonly timeoutMs: number;
+  /** Called before anything is written, because a pipe cannot take it back. */
+  readonly check: (parser: SnapshotFileParser) => void;
+  readonly write: (piece: Buffer) => Promise<void>;
+}
+
+interface Received {
+  readonly parser: SnapshotFileParser;
+  readonly bytes: number;
+}
+
+/** Writes the response while verifying it. Fails if the node sends nothing for `timeoutMs`. */
 async function receive(
   context: Context,
   response: IncomingMessage,
-  {
-    address,
-    file,
-    timeoutMs,
-  }: { readonly address: string; readonly file: number; readonly timeoutMs: number },
-): Promise<SnapshotFileParser> {
+  { address, check, timeoutMs, write }: Download,
+): Promise<Received> {
   const { SnapshotFileParser } = await import("@raftkv/node");
   const progress = new Progress(context.err, {
     shownFrom: 10_000,
@@ -225,19 +172,32 @@ async function receive(
       progress.at(Math.min(seen + keys, head.revision + head.keys), head.revision + head.keys);
     },
   });
-  response.setTimeout(timeoutMs, () => response.destroy(new Error(`no data for ${timeoutMs} ms`)));
+  const expectData = (): NodeJS.Timeout =>
+    setTimeout(() => response.destroy(new Error(`no data for ${timeoutMs} ms`)), timeoutMs);
+  let silence = expectData();
+  let bytes = 0;
+  const held: Buffer[] = [];
   try {
-    for await (const piece of response) {
-      parser.push(piece as Buffer);
-      writeFileSync(file, piece as Buffer);
+    for await (const piece of response as AsyncIterable<Buffer>) {
+      // The time that a slow reader takes is not the node's silence.
+      clearTimeout(silence);
+      parser.push(piece);
+      bytes += piece.length;
+      held.push(piece);
+      if (parser.about !== null) {
+        check(parser);
+        for (const ready of held.splice(0)) await write(ready);
+      }
+      silence = expectData();
     }
     parser.end();
   } catch (error) {
     throw failure(error as NodeJS.ErrnoException, address);
   } finally {
+    clearTimeout(silence);
     progress.end();
   }
-  return parser;
+  return { parser, bytes };
 }
 
 /** The key prefixes of the two record types that measure progress (docs/internals/storage-format.md). */
@@ -248,7 +208,7 @@ function failure(error: NodeJS.ErrnoException, address: string): Error {
   if (error.code === "SNAPSHOT_DAMAGED")
     return new CliError(error.code, EXIT.negative, `${address}: ${error.message}`);
   // Local errors, such as a full disk or an unknown format, do not mean that the node is unavailable.
-  if (error.syscall === "write" || error.code === "UNKNOWN_FORMAT") return error;
+  if (error instanceof CliError || error.syscall === "write" || error.code === "UNKNOWN_FORMAT") return error;
   return new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
@@ -256,9 +216,13 @@ function failure(error: NodeJS.ErrnoException, address: string): Error {
   );
 }
 
-function tell(context: Context, { json }: SaveArguments, path: string, parser: SnapshotFileParser): ExitCode {
+function tell(
+  context: Context,
+  { json }: SaveArguments,
+  path: string,
+  { bytes, parser }: Received,
+): ExitCode {
   const { about, digest, head } = parser;
-  const bytes = statSync(path).size;
   const facts = {
     file: path,
     bytes,
@@ -269,12 +233,20 @@ function tell(context: Context, { json }: SaveArguments, path: string, parser: S
     keys: head?.keys ?? 0,
     digest: digest?.toString("hex") ?? null,
   };
+  if (/\.(?:gz|tgz|zst|xz|bz2|zip)$/.test(path))
+    context.err.write(
+      "warning: the file is not compressed; for that, pipe `snapshot save -` into a compressor\n",
+    );
+  if (facts.keys === 0)
+    context.err.write(
+      `warning: the snapshot holds no keys; check that ${facts.node} is of the cluster you meant\n`,
+    );
   if (json) sayJson(context, facts);
   else {
     const { index, keys, node, revision } = facts;
     say(
       context,
-      `saved ${path}: ${counted(keys, "key")} at revision ${revision}, index ${index}, ${bytes} bytes, from ${node}`,
+      `saved ${path === "-" ? "to standard output" : path}: ${counted(keys, "key")} at revision ${revision}, index ${index}, ${bytes} bytes, from ${node}`,
     );
   }
   return EXIT.done;

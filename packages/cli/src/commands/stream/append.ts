@@ -10,6 +10,7 @@ import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import type { Encoding } from "../../input/byte-text.js";
+import { kindOf } from "../../input/file-kinds.js";
 import { parseDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
@@ -92,6 +93,13 @@ async function runThroughOutages(
   }
 }
 
+/** Records may be binary, so a compressed log or a snapshot is appended too, cut at its newline bytes. */
+function warnIfBinaryFile(context: Context, firstLine: Buffer | undefined): void {
+  const kind = firstLine === undefined ? null : kindOf(firstLine);
+  if (kind !== null && (kind.id === "snapshot" || firstLine?.includes(0) === true))
+    context.err.write(`warning: standard input is appended line by line, although it is ${kind.says}\n`);
+}
+
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
   const name = nonEmptyText("NAME", argv.name);
   const cluster = { ...argv, timeout: argv.timeout ?? TIMEOUT };
@@ -105,7 +113,10 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   const appendAll = async (client: Client): Promise<LineAppender> => {
     if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
       context.err.write("each line is a record; finish with Ctrl-D\n");
-    ahead ??= await readAhead(input, argv.verbatim);
+    if (ahead === null) {
+      ahead = await readAhead(input, argv.verbatim);
+      if (!argv.verbatim) warnIfBinaryFile(context, ahead.first[0]);
+    }
     const outlasts = ahead.isLive() && argv.timeout === undefined;
     const batchTimeoutMs = outlasts ? NO_TIMEOUT_MS : timeoutMs;
     const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });

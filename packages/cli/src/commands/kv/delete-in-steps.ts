@@ -1,0 +1,84 @@
+import type { Client } from "@raftkv/client";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { EXIT } from "../../exit-codes.js";
+import { quoted } from "../../export/naming.js";
+import { counted } from "../../input/numbers.js";
+import { Progress } from "../../output/progress-lines.js";
+import { chunksOf, isIn, streamsIn } from "./chunks.js";
+import type { Span } from "./chunks.js";
+
+/** Other writes wait for a deletion, and a step of this size takes about a tenth of a second. */
+const STEP_KEYS = 2_000;
+
+export interface Deleted {
+  readonly revision: number;
+  readonly deleted: number;
+}
+
+/** Deletes a span in key order, in many revisions. It keeps no state, so a second run continues an interrupted one. */
+export async function deleteInSteps(context: Context, argv: ClusterOptions, span: Span): Promise<Deleted> {
+  let [revision, deleted, total] = [0, 0, 0];
+  const progress = new Progress(context.err, {
+    shownFrom: STEP_KEYS,
+    format: (keys) => `deleting {bar} {percentage}% of ${keys} keys`,
+    line: () => `deleted ${deleted}${deleted > total ? "" : ` of ${total}`} keys`,
+  });
+  try {
+    await withClient(context, argv, async (client) => {
+      await refuseStreams(client, span);
+      total = await countUnlessSlow(client, span);
+      for await (const step of steps(client, span)) {
+        revision = step.revision;
+        deleted += step.deleted;
+        progress.at(Math.min(deleted, total), total);
+      }
+    });
+  } catch (error) {
+    if (!(error instanceof CliError) || deleted === 0) throw error;
+    const done = `${counted(deleted, "key")} had been deleted by then; the same command deletes the rest`;
+    throw new CliError(error.code, error.exitCode, `${error.message}; ${done}`, { deleted });
+  } finally {
+    progress.end();
+  }
+  return { revision, deleted };
+}
+
+/** The cluster would refuse the step that reaches a stream, but only after the earlier keys are gone. */
+async function refuseStreams(client: Client, span: Span): Promise<void> {
+  const streams = await streamsIn(client, span, {});
+  const found = streams.find(({ first, name, next }) => next > first && isIn(span, chunksOf(name).start));
+  if (found === undefined) return;
+  const message = `the range holds the stream ${quoted(found.name)}, so nothing was deleted: use \`stream delete\` first`;
+  throw new CliError("RESERVED_KEY", EXIT.refused, message);
+}
+
+/** The count serves only the progress, so a range that is too large to count in time counts as 0. */
+async function countUnlessSlow(client: Client, span: Span): Promise<number> {
+  try {
+    return await client.count(span);
+  } catch (error) {
+    if ((error as { code?: unknown }).code === "TIMEOUT") return 0;
+    throw error;
+  }
+}
+
+async function* steps(client: Client, span: Span): AsyncGenerator<Deleted, void, undefined> {
+  let limit = STEP_KEYS;
+  for (let start: Uint8Array | null = span.start; start !== null;) {
+    const rest: Span = { start, end: span.end };
+    // One key more than a step is read, because a step ends before the first key of the next.
+    const { entries } = await client.getRange<Uint8Array>(rest, { limit: limit + 1, keysOnly: true });
+    const next: Uint8Array | null = entries[limit]?.key ?? null;
+    try {
+      yield await client.delete({ start, end: next ?? span.end });
+      start = next;
+    } catch (error) {
+      // The cluster may have a lower limit, or other clients have added keys since the read.
+      if ((error as { code?: unknown }).code !== "TOO_LARGE" || limit === 1) throw error;
+      limit = Math.ceil(limit / 2);
+    }
+  }
+}

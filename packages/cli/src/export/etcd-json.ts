@@ -1,0 +1,72 @@
+import { Readable } from "node:stream";
+import { usageError } from "../errors.js";
+import type { CliError } from "../errors.js";
+import { endLine, headLine } from "../export-format.js";
+import { counted } from "../input/numbers.js";
+import { readValue } from "../input/standard-input.js";
+import { decodeText, encodingOf, whyNoText } from "../input/text.js";
+import type { NamedInput } from "../input/named-input.js";
+import type { Fields } from "./line-fields.js";
+
+const INSTEAD = "`raftkv import --from-etcd HOST:PORT` copies the keys from a running etcd";
+
+/**
+ * Converts the output of `etcdctl get -w json` to the lines of an export. etcdctl writes keys and values in base64,
+ * and omits every field that is empty or 0.
+ * @throws {CliError} BAD_INPUT, before any line is returned.
+ */
+export async function exportOfEtcdJson(
+  { chunks, name }: NamedInput,
+  warn: (text: string) => void,
+): Promise<Readable> {
+  const bad = (what: string): CliError =>
+    usageError(`${name} is JSON from etcdctl, but ${what}`, "BAD_INPUT");
+  const { count = 0, header: _header, kvs = [], more, ...others } = parse(await readAll(chunks, bad), bad);
+  const [other] = Object.keys(others);
+  if (other !== undefined || !Array.isArray(kvs))
+    throw bad(`not from \`etcdctl get -w json\`: it has the field ${JSON.stringify(other ?? "kvs")}`);
+  const entries = kvs.map((kv: Fields | null, at) => {
+    // The JSON gateway writes numbers as strings.
+    const { key, lease = 0, value = "" } = kv ?? {};
+    if (!isBase64(key) || !isBase64(value)) throw bad(`kvs[${at}] lacks a key and a value in base64`);
+    return { keyBase64: key, valueBase64: value, lease: Number(lease) === 0 ? 0 : 1 };
+  });
+  if (entries.length === 0 && Number(count) > 0)
+    throw bad("it only counts the keys: repeat it without --count-only");
+  // Such a file would blank the values of existing keys.
+  if (entries.length > 0 && entries.every(({ valueBase64 }) => valueBase64 === ""))
+    throw bad(`it has no values: repeat it without --keys-only. If all values are empty, ${INSTEAD}`);
+  if (more === true)
+    warn(
+      `${name} holds only ${counted(entries.length, "key")} of ${String(count)}, because of etcdctl's --limit`,
+    );
+  function* lines(): Generator<string> {
+    yield headLine(0, entries.length);
+    for (const entry of entries) yield `${JSON.stringify(entry)}\n`;
+    yield endLine(entries.length);
+  }
+  return Readable.from(lines());
+}
+
+function readAll(chunks: AsyncIterable<Buffer>, bad: (what: string) => CliError): Promise<Buffer> {
+  return readValue(chunks).catch((error: unknown) => {
+    throw (error as CliError).code === "TOO_LARGE"
+      ? bad(`it is too large to read at once: ${INSTEAD}`)
+      : error;
+  });
+}
+
+function parse(bytes: Buffer, bad: (what: string) => CliError): Fields {
+  const encoding = encodingOf(bytes);
+  const text = decodeText(bytes, encoding);
+  if (text === null) throw bad(`it ${whyNoText(encoding)}`);
+  try {
+    return JSON.parse(text) as Fields;
+  } catch (error) {
+    throw bad(`it is cut off, malformed, or holds several answers: ${(error as Error).message}`);
+  }
+}
+
+function isBase64(text: unknown): text is string {
+  return typeof text === "string" && Buffer.from(text, "base64").toString("base64") === text;
+}

@@ -1,0 +1,45 @@
+import type { Client } from "@raftkv/client";
+import { spanOf } from "../commands/kv/chunks.js";
+import type { Span } from "../commands/kv/chunks.js";
+import { quoted } from "./naming.js";
+
+/** What an export asked for, and whether it found anything. */
+export interface Exported {
+  readonly span: Span;
+  /** The KEY argument, or null if all keys were exported. */
+  readonly key: Buffer | null;
+  readonly isSingleKey: boolean;
+  readonly isEmpty: boolean;
+  /** The revision that `--revision` named, or 0. */
+  readonly asked: number;
+}
+
+const FILE_NAME = /^-$|^\/dev\/|\.(?:jsonl?|ndjson|gz|txt|snap|bak|dump)$/i;
+
+/** Returns a warning if the export lacks what was evidently meant, with the likely cause. Otherwise returns null. */
+export async function whatWasMissed(client: Client, exported: Exported): Promise<string | null> {
+  const { asked, isEmpty, isSingleKey, key, span } = exported;
+  const has = (keys: Span, revision: number): Promise<boolean> =>
+    client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
+      ({ entries }) => entries.length > 0,
+      // The export is complete, so a hint that the user may not read must not fail it.
+      () => false,
+    );
+  const text = key?.toString("latin1") ?? "";
+  if (key !== null && isSingleKey && (isEmpty || text.endsWith("/"))) {
+    const longer = { start: Buffer.concat([key, Buffer.of(0)]), end: spanOf({ prefix: key }).end };
+    const holds = isEmpty ? "is empty" : "holds one key";
+    if (await has(longer, asked))
+      return `the export ${holds}: add --prefix to export the keys that start with ${quoted(key)}`;
+  }
+  if (!isEmpty) return null;
+  const because = async (): Promise<string> => {
+    if (asked !== 0 && (await has(span, 0))) return `the keys were written after revision ${asked}`;
+    if (key === null) return "the cluster has no keys; check that it is the cluster you meant";
+    if (FILE_NAME.test(text))
+      return `${quoted(key)} was taken as a key; the export goes to standard output, so use > FILE`;
+    if (text.includes("*")) return "* is not a wildcard; to match a prefix, use --prefix without *";
+    return `no key matches ${quoted(key)}; the keys of a namespace begin with its prefix`;
+  };
+  return `the export is empty: ${await because()}`;
+}
