@@ -11,6 +11,7 @@ import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { NativeDispatcher } from "./native/dispatcher.js";
 import { forwardedRequests } from "./native/forwarded-requests.js";
 import { NativeListener } from "./native/listener.js";
+import { RelayedPages } from "./native/relayed-pages.js";
 import { Relays } from "./native/relays.js";
 import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
@@ -142,7 +143,9 @@ export class Frontend {
     this.#frontend = frontend;
     this.#dispatcher = dispatcher;
     const relays = new Relays({ address, name: options.name, leader, laneTo });
-    this.native = new NativeListener({ address, dispatcher, relays, scheduler, traffic: frontend.traffic });
+    const pages = new RelayedPages(address, authority);
+    const { traffic } = frontend;
+    this.native = new NativeListener({ address, dispatcher, pages, relays, scheduler, traffic });
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     this.#activity = new Activity({
       name: options.name,

@@ -1,10 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import type { NodeStatus } from "@raftkv/node";
-import { splitAddress } from "../connect/address.js";
 import { headersOf } from "../connect/login.js";
 import type { Login } from "../connect/login.js";
-import { requestOver, whyNoAnswer, whyNoTls } from "../connect/tls.js";
+import { RelayRefused, requestAlong } from "../connect/route.js";
+import type { Route } from "../connect/route.js";
+import { whyNoAnswer, whyNoTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
+import { CliError } from "../errors.js";
 
 /** A node's answer, or the reason why there is none. A node that is down is a normal result, not an exception. */
 export type Probe<T> =
@@ -22,52 +24,50 @@ interface HttpAnswer {
   readonly body: string;
 }
 
-interface Question {
+export interface Question {
   readonly timeoutMs: number;
-  readonly tls: Tls | null;
+  readonly tls?: Tls | null;
   readonly login?: Login | null;
   readonly method?: "GET" | "POST";
+  readonly signal?: AbortSignal;
+  /** Called with the error if no response arrives. */
+  readonly onError?: (error: NodeJS.ErrnoException) => void;
 }
 
+/** The error of a request that has run out of time. */
+export class Late extends Error {}
+
 export async function httpRequest(
-  address: string,
+  to: string | Route,
   path: string,
   question: Question,
 ): Promise<Probe<HttpAnswer>> {
-  const { login = null, method = "GET", timeoutMs, tls } = question;
-  const parts = splitAddress(address);
-  if (parts === null) return { ok: false, reason: `${address} is not HOST:PORT` };
-  const startRequest = await requestOver(tls);
-  return new Promise((resolve) => {
-    const fail = async (error: NodeJS.ErrnoException): Promise<Probe<HttpAnswer>> => ({
+  const { login = null, method = "GET", timeoutMs, tls = null } = question;
+  const route = typeof to === "string" ? { address: to } : to;
+  const ending = new AbortController();
+  const { signal } = ending;
+  const timer = setTimeout(() => ending.abort(new Late(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  question.signal?.addEventListener("abort", () => ending.abort());
+  try {
+    const response = await requestAlong(route, tls, { method, path, headers: headersOf(login), signal });
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      if ((bytes += chunk.length) > ANSWER_BYTES_MAX) throw new Error("the answer is too long");
+      chunks.push(chunk);
+    }
+    return await answerOf(response, Buffer.concat(chunks).toString());
+  } catch (thrown) {
+    if (thrown instanceof CliError) throw thrown;
+    const error = (signal.aborted ? signal.reason : thrown) as NodeJS.ErrnoException;
+    question.onError?.(error);
+    return {
       ok: false,
-      reason: await whyNoAnswer(error, tls),
-    });
-    // Keep-alive is disabled, because a pooled connection could outlive the command or the node.
-    const request = startRequest(
-      { ...parts, method, path, headers: headersOf(login), agent: false },
-      (response) => {
-        const chunks: Buffer[] = [];
-        let bytes = 0;
-        response.on("data", (chunk: Buffer) => {
-          bytes += chunk.length;
-          if (bytes > ANSWER_BYTES_MAX) request.destroy(new Error("the answer is too long"));
-          else chunks.push(chunk);
-        });
-        response.once("error", (error) => resolve(fail(error)));
-        response.once("end", () => {
-          clearTimeout(timer);
-          resolve(answerOf(response, Buffer.concat(chunks).toString()));
-        });
-      },
-    );
-    const timer = setTimeout(() => request.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
-    request.once("error", (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer);
-      resolve(fail(error));
-    });
-    request.end();
-  });
+      reason: error instanceof RelayRefused ? error.message : await whyNoAnswer(error, tls),
+    };
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 async function answerOf(response: IncomingMessage, body: string): Promise<Probe<HttpAnswer>> {
@@ -107,7 +107,7 @@ function looksLikeStatus(value: unknown): value is NodeStatus {
 }
 
 /** Fetches a node's status. With `hash`, the node hashes its whole store, at the given or the current revision. */
-export async function probeStatus(
+export function probeStatus(
   address: string,
   {
     timeoutMs,
@@ -121,9 +121,17 @@ export async function probeStatus(
     readonly login?: Login | null;
   },
 ): Promise<Probe<NodeStatus>> {
+  return statusAlong({ address }, hash, { timeoutMs, tls, login });
+}
+
+export async function statusAlong(
+  route: Route,
+  hash: boolean | number,
+  question: Question,
+): Promise<Probe<NodeStatus>> {
   const revision = typeof hash === "number" ? `&revision=${hash}` : "";
   const query = hash === false ? "" : `?hash=true${revision}`;
-  const answer = await httpRequest(address, `/v1/status${query}`, { timeoutMs, tls, login });
+  const answer = await httpRequest(route, `/v1/status${query}`, question);
   if (!answer.ok) return answer;
   const { status, body } = answer.value;
   if (status === 421) return { ok: false, reason: "it is a node's peer address, not its client address" };
@@ -137,16 +145,16 @@ export async function probeStatus(
   } catch {
     // A body that is not JSON is reported below.
   }
-  return { ok: false, reason: `the server at ${address} is not a raftkv node` };
+  return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
 export async function probeMetrics(
-  address: string,
+  route: Route,
   timeoutMs: number,
   tls: Tls | null,
   login: Login | null = null,
 ): Promise<Probe<string>> {
-  const answer = await httpRequest(address, "/metrics", { timeoutMs, tls, login });
+  const answer = await httpRequest(route, "/metrics", { timeoutMs, tls, login });
   if (!answer.ok) return answer;
   const { body, status } = answer.value;
   return status === 200 ? { ok: true, value: body } : { ok: false, reason: `it answered HTTP ${status}` };
@@ -183,8 +191,8 @@ export function probeHealth(
   return probeOk(address, "/health", { timeoutMs, tls });
 }
 
-async function probeOk(address: string, path: string, question: Question): Promise<Probe<true>> {
-  const answer = await httpRequest(address, path, question);
+export async function probeOk(to: string | Route, path: string, question: Question): Promise<Probe<true>> {
+  const answer = await httpRequest(to, path, question);
   if (!answer.ok) return answer;
   const { status, body } = answer.value;
   return status === 200
@@ -199,12 +207,12 @@ export interface CheckpointMade {
 }
 
 export async function postCheckpoint(
-  address: string,
+  route: Route,
   timeoutMs: number,
   tls: Tls | null,
   login: Login | null = null,
 ): Promise<Probe<CheckpointMade>> {
-  const answer = await httpRequest(address, "/v1/admin/checkpoint", {
+  const answer = await httpRequest(route, "/v1/admin/checkpoint", {
     timeoutMs,
     tls,
     login,
@@ -220,7 +228,7 @@ export async function postCheckpoint(
   } catch {
     // A body that is not JSON is reported below.
   }
-  return { ok: false, reason: `the server at ${address} is not a raftkv node` };
+  return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
 export function probeReason(body: string): string | null {

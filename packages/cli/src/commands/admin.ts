@@ -72,8 +72,8 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
   const login = await findLogin(argv, context);
   const nodes = await members(context, argv, false);
   const rows = await Promise.all(
-    nodes.map(async ({ endpoint, name, reachable, reason }) => {
-      const made = reachable ? await postCheckpoint(endpoint, timeoutMs, tls, login) : null;
+    nodes.map(async ({ endpoint, name, reachable, reason, route }) => {
+      const made = reachable ? await postCheckpoint(route, timeoutMs, tls, login) : null;
       if (made?.ok === false) requireAccess([made]);
       return {
         name,

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import { probeHealth, probeReady } from "../cluster/probe.js";
+import { httpRequest, probeOk, probeReason } from "../cluster/probe.js";
 import type { Heading } from "../commands.js";
 import type { Chosen, Context } from "../context.js";
 import { parseDuration } from "../input/duration.js";
@@ -9,6 +9,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
+import { throughOf, warningsOf } from "../output/node-warnings.js";
 import { sayJson, sayTable } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
 import { findTls } from "../connect/tls.js";
@@ -26,17 +27,34 @@ interface Health {
   readonly reason: string | null;
 }
 
-async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<Health> {
-  const { denial, endpoint, name, reason } = row;
+/** Returns the node's row, and what its `/health` remarks although it passes. */
+async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
+  const { denial, endpoint, name, reason, route } = row;
   // A node that requires a login for its status can still be probed, because /health and /ready need no login.
   const reachable = row.reachable || denial === "UNAUTHENTICATED" || denial === "PERMISSION_DENIED";
-  if (!reachable) return { name, endpoint, reachable, healthy: false, ready: false, reason };
+  if (!reachable) return [{ name, endpoint, reachable, healthy: false, ready: false, reason }, null];
   const [health, ready] = await Promise.all([
-    probeHealth(endpoint, timeoutMs, tls),
-    probeReady(endpoint, timeoutMs, tls),
+    httpRequest(route, "/health", { timeoutMs, tls }),
+    probeOk(route, "/ready", { timeoutMs, tls }),
   ]);
-  const why = health.ok ? (ready.ok ? null : ready.reason) : health.reason;
-  return { name, endpoint, reachable, healthy: health.ok, ready: ready.ok, reason: why };
+  const healthy = health.ok && health.value.status === 200;
+  const said = health.ok ? probeReason(health.value.body) || null : health.reason;
+  const why = healthy
+    ? ready.ok
+      ? null
+      : ready.reason
+    : (said ?? `HTTP ${health.ok && health.value.status}`);
+  const remark = said === null || said === why ? null : `${name ?? endpoint} says: ${said}`;
+  return [{ name, endpoint, reachable, healthy, ready: ready.ok, reason: why }, remark];
+}
+
+function detours(nodes: readonly NodeRow[]): string[] {
+  return nodes.flatMap((node) => {
+    const through = throughOf(node);
+    return through === null
+      ? []
+      : `${node.name} was asked through ${through}, because ${node.endpoint} does not lead to it from here`;
+  });
 }
 
 async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
@@ -46,12 +64,15 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   const tls = findTls(argv, context);
   const nodes = await readNodeRows(endpoints, { timeoutMs, tls, login: await findLogin(argv, context) });
   requireAccess(nodes.filter(({ denial }) => denial === "LOGIN_FAILED"));
-  const rows = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
+  const reports = await Promise.all(nodes.map((node) => healthOf(node, timeoutMs, tls)));
+  const rows = reports.map(([row]) => row);
   if (argv.json) sayJson(context, rows);
   else {
     const cells = rows.map((row) => [row.name, row.endpoint, row.healthy, row.ready, row.reason]);
     await sayTable(context, ["name", "client", "healthy", "ready", "why not"], cells);
   }
+  const remarks = reports.flatMap(([, remark]) => remark ?? []);
+  for (const line of [...detours(nodes), ...remarks, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
   if (rows.every((row) => row.ready)) return EXIT.done;
   if (rows.some((row) => row.reachable)) {

@@ -8,6 +8,7 @@ import { EXIT } from "../exit-codes.js";
 import type { ExitCode } from "../exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
+import { warningsOf } from "../output/node-warnings.js";
 import { sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
@@ -105,21 +106,9 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
         if (argv.json) sayJson(context, rows.map(json));
         else {
           await sayRows(context, rows);
-          for (const { name, endpoint, reason, status } of rows) {
+          for (const { name, endpoint, reason } of rows)
             if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
-            // `?? null` also covers older nodes, which do not report these fields.
-            const failure = status?.failure ?? null;
-            const hashAlarm = status?.hashAlarm ?? null;
-            if (failure !== null) context.err.write(`${name} is not serving: ${failure.message}\n`);
-            if (status?.healing) context.err.write(`${name} is temporarily not serving: ${status.healing}\n`);
-            if (hashAlarm !== null) context.err.write(`alarm of ${name}: ${hashAlarm}\n`);
-            if (status?.clockAlarm) context.err.write(`alarm of ${name}: ${status.clockAlarm}\n`);
-          }
-          if (rows.some(({ status }) => status?.expiryHeld === true))
-            context.err.write("nothing expires or is trimmed until: raftkv admin resume-expiry\n");
-          // Only the leader compacts, so a follower's own limit does not matter.
-          const history = rows.find(({ status }) => status?.role === "leader")?.status?.history;
-          if (history?.alarm) context.err.write(`${history.alarm}\n`);
+          for (const line of warningsOf(rows)) context.err.write(`${line}\n`);
         }
         requireOneCluster(rows, wanted);
         if (rows.some((row) => row.reachable)) return EXIT.done;

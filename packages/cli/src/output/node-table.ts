@@ -1,10 +1,13 @@
 import type { NodeStatus, StatusMember } from "@raftkv/node";
 import { normalAddress } from "../connect/address.js";
-import { probeStatus } from "../cluster/probe.js";
-import type { Denial, Probe } from "../cluster/probe.js";
+import { statusAlong } from "../cluster/probe.js";
+import type { Denial } from "../cluster/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
+import { findAt, findMember } from "../connect/find-member.js";
+import type { Entrance, Found } from "../connect/find-member.js";
 import { withLoginHint } from "../connect/login.js";
 import type { Login } from "../connect/login.js";
+import type { Route } from "../connect/route.js";
 import { CliError, usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
 import type { Tls } from "../connect/tls.js";
@@ -18,6 +21,8 @@ const WHICH_CLUSTER_MS = 1_000;
 export interface NodeRow {
   readonly name: string | null;
   readonly endpoint: string;
+  /** The way by which the node was asked, and by which further requests reach it. */
+  readonly route: Route;
   readonly reachable: boolean;
   readonly reason: string | null;
   readonly status: NodeStatus | null;
@@ -25,31 +30,36 @@ export interface NodeRow {
   readonly denial?: Denial | undefined;
 }
 
-function rowOf({ address, name }: Endpoint, probe: Probe<NodeStatus>): NodeRow {
+function rowOf({ address, name }: Pick<Endpoint, "address" | "name">, { probe, route }: Found): NodeRow {
+  const row = { name, endpoint: address, route };
   if (!probe.ok)
-    return {
-      name,
-      endpoint: address,
-      reachable: false,
-      reason: probe.reason,
-      status: null,
-      denial: probe.denial,
-    };
-  return { name: probe.value.name, endpoint: address, reachable: true, reason: null, status: probe.value };
+    return { ...row, reachable: false, reason: probe.reason, status: null, denial: probe.denial };
+  return { ...row, name: probe.value.name, reachable: true, reason: null, status: probe.value };
 }
 
-function unaskedMembers(rows: readonly NodeRow[]): readonly Endpoint[] {
-  const asked = new Set(rows.map((row) => row.endpoint));
+/** Asks the members that the rows' nodes list, and that have no row yet. */
+async function otherMembers(rows: readonly NodeRow[], question: Question): Promise<readonly NodeRow[]> {
   const named = new Set(rows.map((row) => row.name));
-  const found = new Map<string, Endpoint>();
-  for (const { status } of rows) {
-    for (const { name, client } of status?.members ?? []) {
+  const others = new Map<string, { address: string; name: string; entrance: Entrance }>();
+  for (const { endpoint, status } of rows) {
+    if (status === null) continue;
+    for (const { name, client } of status.members) {
       const address = client === null ? null : normalAddress(client);
-      if (address === null || named.has(name) || asked.has(address)) continue;
-      found.set(name, { address, name, isWanted: false });
+      if (address !== null && !named.has(name))
+        others.set(name, { address, name, entrance: { address: endpoint, status } });
     }
   }
-  return [...found.values()];
+  const all = [...others.values()].map(async (other) => {
+    const found = await findMember(other, other.entrance, question);
+    const row = rowOf(other, found);
+    if (row.name === other.name || !named.has(row.name)) return [row];
+    // The address leads to a node that has a row already, as when all members advertise the same address.
+    if (found.isOld === true || row.status?.clusterId !== other.entrance.status.clusterId)
+      return rows.some(({ endpoint }) => endpoint === other.address) ? [] : [row];
+    const reason = `its address leads to ${row.name}, and it does not answer through ${other.entrance.address}`;
+    return [rowOf(other, { ...found, probe: { ok: false, reason } })];
+  });
+  return (await Promise.all(all)).flat();
 }
 
 /** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
@@ -90,13 +100,12 @@ interface Question {
   readonly login?: Login | null;
 }
 
-async function askNode(address: string, question: Question): Promise<Probe<NodeStatus>> {
-  const { hash = false, login = null, timeoutMs, tls = null } = question;
-  if (hash !== "quick") return probeStatus(address, { timeoutMs, hash, tls, login });
-  const status = await probeStatus(address, { timeoutMs, tls, login });
-  if (!status.ok || status.value.keys > QUICKLY_HASHED_KEYS) return status;
-  const hashed = await probeStatus(address, { timeoutMs, hash: true, tls, login });
-  return hashed.ok ? hashed : status;
+async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
+  const { endpoint: address, name, route, status } = row;
+  if (status === null || hash === false || (hash === "quick" && status.keys > QUICKLY_HASHED_KEYS))
+    return row;
+  const probe = await statusAlong(route, hash === "quick" || hash, question);
+  return probe.ok || hash !== "quick" ? rowOf({ address, name }, { route, probe }) : row;
 }
 
 /**
@@ -106,10 +115,12 @@ export async function readNodeRows(
   endpoints: readonly Endpoint[],
   question: Question,
 ): Promise<readonly NodeRow[]> {
-  const ask = async (endpoint: Endpoint): Promise<NodeRow> =>
-    rowOf(endpoint, await askNode(endpoint.address, question));
-  const rows = nameUnreachable(withoutFormerMembers(await Promise.all(endpoints.map(ask)), endpoints));
-  const all = [...rows, ...(await Promise.all(unaskedMembers(rows).map(ask)))];
+  const given = await Promise.all(
+    endpoints.map(async (one) => rowOf(one, await findAt(one.address, question))),
+  );
+  const rows = nameUnreachable(withoutFormerMembers(given, endpoints));
+  const found = [...rows, ...(await otherMembers(rows, question))];
+  const all = await Promise.all(found.map((row) => withHash(row, question)));
   return all.sort((a, b) =>
     (a.name ?? a.endpoint).localeCompare(b.name ?? b.endpoint, "en", { numeric: true }),
   );
@@ -149,7 +160,15 @@ export function requireOneCluster(rows: readonly NodeRow[], wanted: string | nul
 export function askNodes(endpoints: readonly Endpoint[], question: Question): Promise<readonly NodeRow[]> {
   const limitMs = endpoints.length > 1 ? WHICH_CLUSTER_MS : Infinity;
   const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, limitMs) };
-  return Promise.all(endpoints.map(async (one) => rowOf(one, await askNode(one.address, brief))));
+  return Promise.all(
+    endpoints.map(async (one) => rowOf(one, { route: one, probe: await statusAlong(one, false, brief) })),
+  );
+}
+
+/** Returns true if only witnesses have answered, so that a question about the data must go to another member. */
+export function needsOthers(rows: readonly NodeRow[]): boolean {
+  const statuses = rows.flatMap(({ status }) => status ?? []);
+  return statuses.length > 0 && statuses.every(({ witness }) => witness);
 }
 
 /**

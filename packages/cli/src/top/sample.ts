@@ -3,6 +3,7 @@ import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
 import { requireAccess, readNodeRows } from "../output/node-table.js";
 import type { NodeRow } from "../output/node-table.js";
+import { throughOf } from "../output/node-warnings.js";
 import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
 
@@ -20,7 +21,7 @@ async function sampleNode(
   tls: Tls | null,
   login: Login | null,
 ): Promise<NodeSample> {
-  const found = row.reachable ? await probeMetrics(row.endpoint, timeoutMs, tls, login) : null;
+  const found = row.reachable ? await probeMetrics(row.route, timeoutMs, tls, login) : null;
   const metrics = found?.ok === true ? new MetricsText(found.value) : null;
   return { row, atMs: performance.now(), metrics };
 }
@@ -69,8 +70,11 @@ export class Sampler {
   #known(rows: readonly NodeRow[]): readonly Endpoint[] {
     const members = rows.flatMap(({ status }) => status?.members ?? []).map(({ name }) => name);
     const found = new Map(this.#given.map((endpoint) => [endpoint.address, endpoint]));
-    for (const { endpoint, name } of rows) {
+    for (const row of rows) {
+      const { endpoint, name } = row;
       const isWanted = found.get(endpoint)?.isWanted ?? false;
+      // A member that is asked through another is found again each time, and so is one that is down but may need that.
+      if (!found.has(endpoint) && (!row.reachable || throughOf(row) !== null)) continue;
       if (name !== null && members.includes(name)) found.set(endpoint, { address: endpoint, name, isWanted });
     }
     return [...found.values()];

@@ -82,7 +82,7 @@ describe("raftkv status", () => {
     const { code } = await raftkv(["status", "--endpoints", node.endpoint]);
     expect([code, ...paths]).to.deep.equal([0, "/v1/status"]);
     await raftkv(["status", "--hash", "--endpoints", node.endpoint]);
-    expect(paths.slice(1)).to.deep.equal(["/v1/status?hash=true"]);
+    expect(paths.slice(1)).to.deep.equal(["/v1/status", "/v1/status?hash=true"]);
   });
 
   it("draws a table on a terminal", async () => {

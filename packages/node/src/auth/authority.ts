@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { ClientOrigin } from "@raftkv/protocol";
 import { MEMBER_USER } from "@raftkv/fsm";
 import type { Command, User, UsersView } from "@raftkv/fsm";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
@@ -13,7 +14,7 @@ import type { NodeOptions } from "../settings/options.js";
 import { Audit } from "./audit.js";
 import { commandOf, validateChange, checkSettings } from "./changes.js";
 import { authorize } from "./authorize.js";
-import { Login, OwnLogin, loginOfSocket } from "./login.js";
+import { Login, OwnLogin, loginOfOrigin, loginOfSocket } from "./login.js";
 import { shownName, storedName } from "./names.js";
 import type { AccessLevel } from "./needs.js";
 import { Passwords } from "./passwords/passwords.js";
@@ -66,6 +67,11 @@ export class Authority implements Authenticator {
 
   get isConfirmed(): boolean {
     return this.#caughtUp.isConfirmed;
+  }
+
+  /** Records who is behind a connection that a member relays (C13). */
+  vouch(socket: Socket, origin: ClientOrigin): void {
+    this.#ofSocket.set(socket, loginOfOrigin(origin));
   }
 
   ofSocket(socket: Socket): Login {

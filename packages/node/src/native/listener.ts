@@ -19,15 +19,20 @@ import type { RequestScheduler } from "../service/scheduling/request-scheduler.j
 import { ClientConnection } from "./connection.js";
 import type { ConnectionHost } from "./connection.js";
 import type { NativeDispatcher } from "./dispatcher.js";
+import type { RelayedPages } from "./relayed-pages.js";
 import type { Relays } from "./relays.js";
 
 const DIALLED_BY_MEMBER =
   "a member dialled this node's client address instead of its peer address; " +
   "correct the address with `raftkv member update NAME --peer HOST:PORT`, or in --initial-cluster if the cluster is new";
 
+/** An upgrade with this header asks for one page of the named member, and not for a WebSocket. */
+const MEMBER_HEADER = "x-raftkv-member";
+
 export interface NativeListenerOptions {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
+  readonly pages: RelayedPages;
   readonly relays: Relays;
   readonly scheduler: RequestScheduler;
   readonly traffic: ClientTraffic;
@@ -36,6 +41,7 @@ export interface NativeListenerOptions {
 /** Accepts the native protocol's WebSocket connections, and sends their replies once per event-loop turn. */
 export class NativeListener implements UpgradeHandler {
   readonly #address: ClientAddress;
+  readonly #pages: RelayedPages;
   readonly #relays: Relays;
   readonly #sockets: WebSocketServer;
   readonly #host: ConnectionHost;
@@ -45,6 +51,7 @@ export class NativeListener implements UpgradeHandler {
 
   constructor(options: NativeListenerOptions) {
     this.#address = options.address;
+    this.#pages = options.pages;
     this.#relays = options.relays;
     this.#host = {
       ...options,
@@ -75,9 +82,11 @@ export class NativeListener implements UpgradeHandler {
       this.#address.turnAway(why, socket);
       refuseWithStatus(socket, "404 Not Found");
     } else if (this.#hasRoomFor(socket)) {
-      const isRelayed =
-        request.headers[RELAY_HEADER] !== undefined && this.#relays.take(request, socket, head);
-      if (!isRelayed) this.#accept(request, socket, head, originOfSocket(socket));
+      const member = request.headers[MEMBER_HEADER]?.toString();
+      if (member !== undefined) {
+        if (!this.#relays.takePage(member, socket)) this.#pages.serve(socket, originOfSocket(socket));
+      } else if (request.headers[RELAY_HEADER] === undefined || !this.#relays.take(request, socket, head))
+        this.#accept(request, socket, head, originOfSocket(socket));
     }
   }
 
@@ -89,7 +98,9 @@ export class NativeListener implements UpgradeHandler {
       refuseWithStatus(socket, `403 ${CERTIFICATE_REFUSED}none was shown`);
     } else if (this.#hasRoomFor(socket)) {
       this.#address.gate.adopt(socket);
-      this.#accept(request, socket, head, origin);
+      // A relayed upgrade without a WebSocket key asks for a page.
+      if (request.headers["sec-websocket-key"] === "") this.#pages.serve(socket, origin);
+      else this.#accept(request, socket, head, origin);
     }
   }
 

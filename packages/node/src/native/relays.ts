@@ -11,6 +11,7 @@ import type { ForwardLane } from "../peer/forward-lane.js";
 /** The limit keeps a crowd of clients from evicting the members' own handshakes at the leader's peer address. */
 const DIALING_MAX = 16;
 const UPGRADED = "HTTP/1.1 101";
+const TO_LEADER = Symbol("to the leader");
 
 export interface RelaysOptions {
   readonly address: ClientAddress;
@@ -21,13 +22,17 @@ export interface RelaysOptions {
 
 /**
  * Relays the connections of clients that cannot reach the leader (C13). This node copies bytes and reads no frame, so
- * the leader authenticates, limits and serves a relayed client as it does any other.
+ * the leader authenticates, limits and serves a relayed client as it does any other. A request for another member's
+ * page travels in the same way.
  */
 export class Relays {
   readonly #options: RelaysOptions;
   readonly #all = new Set<Relay>();
-  /** The relays that the leader has not answered yet, oldest first. The first `DIALING_MAX` of them are dialing. */
-  readonly #unanswered = new Set<Relay>();
+  /**
+   * The relays that have not been answered yet, oldest first. The first `DIALING_MAX` of each queue are dialing. Each
+   * member's pages have their own queue, so that a member that hangs delays no other relay.
+   */
+  readonly #unanswered = new Map<string | typeof TO_LEADER, Set<Relay>>();
 
   constructor(options: RelaysOptions) {
     this.#options = options;
@@ -35,34 +40,28 @@ export class Relays {
 
   /** Takes the upgrade of a client that asks for the leader. Returns false if this node is the leader itself. */
   take(request: IncomingMessage, socket: Socket, head: Buffer): boolean {
-    const { address, laneTo, leader, name } = this.#options;
+    const { leader, name } = this.#options;
     const to = leader()?.name;
+    const key = request.headers["sec-websocket-key"] ?? "";
     if (to === name) return false;
     if (to === undefined) refuseWithStatus(socket, `502 node ${name} knows of no leader`);
-    else if (address.admit(socket)) {
-      address.gate.admitted(socket);
-      const upgrade = { client: originOfSocket(socket), key: request.headers["sec-websocket-key"] ?? "" };
-      const relay: Relay = new Relay(socket, head, {
-        address,
-        failure: `502 node ${name} does not reach the leader ${to}`,
-        dial: () => laneTo(to)?.relay(upgrade) ?? null,
-        onAnswered: () => this.#answered(relay),
-        onEnded: () => {
-          this.#all.delete(relay);
-          address.monitored.delete(relay);
-          this.#answered(relay);
-        },
-      });
-      this.#all.add(relay);
-      address.monitored.add(relay);
-      if (this.#unanswered.add(relay).size <= DIALING_MAX) relay.dial();
-    } else socket.destroy();
+    else if (key === "") refuseWithStatus(socket, "400 Bad Request");
+    else this.#begin(socket, head, { to, key });
+    return true;
+  }
+
+  /** Takes the upgrade of a client that asks for a page of `member`. Returns false if this node is that member. */
+  takePage(member: string, socket: Socket): boolean {
+    const { laneTo, name } = this.#options;
+    if (member === name) return false;
+    if (laneTo(member) === null) refuseWithStatus(socket, `502 node ${name} knows no such member`);
+    else this.#begin(socket, Buffer.alloc(0), { to: member, key: "" });
     return true;
   }
 
   /** Refuses the clients that still wait for the former leader, which may never answer, so that they ask again. */
   leaderChanged(): void {
-    for (const relay of this.#unanswered) relay.refuse();
+    for (const relay of this.#unanswered.get(TO_LEADER) ?? []) relay.refuse();
   }
 
   /** Destroys all relays. A close frame cannot be sent, because the copied bytes may end in the middle of a frame. */
@@ -70,19 +69,45 @@ export class Relays {
     for (const relay of this.#all) relay.drop();
   }
 
-  #answered(relay: Relay): void {
-    if (!this.#unanswered.delete(relay)) return;
-    let dialing = 0;
-    for (const next of this.#unanswered) {
-      next.dial();
-      dialing += 1;
-      if (dialing === DIALING_MAX) return;
-    }
+  #begin(socket: Socket, head: Buffer, { key, to }: { readonly to: string; readonly key: string }): void {
+    const { address, laneTo, name } = this.#options;
+    if (!address.admit(socket)) return void socket.destroy();
+    address.gate.admitted(socket);
+    const isPage = key === "";
+    const queue = this.#unanswered.get(isPage ? to : TO_LEADER) ?? new Set();
+    this.#unanswered.set(isPage ? to : TO_LEADER, queue);
+    const upgrade = { client: originOfSocket(socket), key };
+    const relay: Relay = new Relay(socket, head, {
+      address,
+      isPage,
+      failure: `502 node ${name} does not reach ${isPage ? to : `the leader ${to}`}`,
+      dial: () => laneTo(to)?.relay(upgrade) ?? null,
+      onAnswered: () => dialNext(queue, relay),
+      onEnded: () => {
+        this.#all.delete(relay);
+        address.monitored.delete(relay);
+        dialNext(queue, relay);
+      },
+    });
+    this.#all.add(relay);
+    address.monitored.add(relay);
+    if (queue.add(relay).size <= DIALING_MAX) relay.dial();
+  }
+}
+
+function dialNext(queue: Set<Relay>, answered: Relay): void {
+  if (!queue.delete(answered)) return;
+  let dialing = 0;
+  for (const next of queue) {
+    next.dial();
+    dialing += 1;
+    if (dialing === DIALING_MAX) return;
   }
 }
 
 interface RelayOptions {
   readonly address: ClientAddress;
+  readonly isPage: boolean;
   /** The HTTP status for a client whose upgrade does not reach the leader. */
   readonly failure: string;
   /** Returns null while this node has no connection to the leader. */
@@ -154,7 +179,9 @@ class Relay implements MonitoredConnection {
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const bytesRead = this.#client.bytesRead + (this.#leader?.bytesRead ?? 0);
     const silentMs = nowMs - this.#movedAtMs;
-    if (wasAsleep || bytesRead !== this.#bytesRead) this.#movedAtMs = nowMs;
+    // A page such as a hash can take minutes. Its member closes the connection if the request is late.
+    const isComputing = this.#options.isPage && this.#state === "copying" && this.unsentBytes === 0;
+    if (wasAsleep || isComputing || bytesRead !== this.#bytesRead) this.#movedAtMs = nowMs;
     else if (silentMs >= silenceMs) this.drop();
     else if (silentMs >= this.#options.address.limits.handshakeMs) this.refuse();
     this.#bytesRead = bytesRead;

@@ -14,7 +14,13 @@ import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { longDurationOf, parseDuration } from "../../input/duration.js";
-import { askNodes, requireAccess, requireOneCluster } from "../../output/node-table.js";
+import {
+  askNodes,
+  needsOthers,
+  readNodeRows,
+  requireAccess,
+  requireOneCluster,
+} from "../../output/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 
@@ -36,14 +42,15 @@ async function history(context: Context, argv: HistoryOptions): Promise<ExitCode
   let why = "no member with data answers";
   let isOld = false;
   for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
-    const rows = await askNodes(endpoints, access);
+    const given = await askNodes(endpoints, access);
+    const rows = needsOthers(given) ? await readNodeRows(endpoints, access) : given;
     requireAccess(rows);
     requireOneCluster(rows, namedCluster(argv, context.env));
     for (const { endpoint, reason } of rows) if (reason !== null) why = `${endpoint}: ${reason}`;
     const members = rows.filter(({ status }) => status?.witness === false);
     const leaders = members.filter(({ status }) => status?.role === "leader");
-    for (const { endpoint, name } of new Set([...leaders, ...members])) {
-      const answer = await httpRequest(endpoint, `/v1/admin/history${query}`, { ...access, method });
+    for (const { endpoint, name, route } of new Set([...leaders, ...members])) {
+      const answer = await httpRequest(route, `/v1/admin/history${query}`, { ...access, method });
       if (!answer.ok) requireAccess([answer]);
       else if (answer.value.status === 200) {
         const found = JSON.parse(answer.value.body) as HistoryStatus;

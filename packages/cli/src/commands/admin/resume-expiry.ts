@@ -24,12 +24,13 @@ async function resumeExpiry(context: Context, argv: ClusterOptions): Promise<Exi
   let wasHeld = false;
   let why = "there is no leader";
   for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(ASK_AGAIN_MS)) {
-    const rows = await readNodeRows(endpoints, { ...access, hash: false });
+    // A member that never answers must leave time to repeat the request.
+    const rows = await readNodeRows(endpoints, { ...access, timeoutMs: Math.ceil(timeoutMs / 3) });
     requireAccess(rows);
     requireOneCluster(rows, namedCluster(argv, context.env));
     wasHeld ||= rows.some(({ status }) => status?.expiryHeld === true);
-    for (const { endpoint } of rows.filter(({ status }) => status?.role === "leader")) {
-      const answer = await httpRequest(endpoint, "/v1/admin/resume-expiry", { ...access, method: "POST" });
+    for (const { route } of rows.filter(({ status }) => status?.role === "leader")) {
+      const answer = await httpRequest(route, "/v1/admin/resume-expiry", { ...access, method: "POST" });
       if (!answer.ok) requireAccess([answer]);
       why = answer.ok ? (probeReason(answer.value.body) ?? "the leader has not committed it") : answer.reason;
       if (!answer.ok || answer.value.status !== 200 || isStillHeld(answer.value.body)) continue;

@@ -1,7 +1,8 @@
-import type { StreamCreateOptions } from "@raftkv/client";
+import type { MemberInfo, StreamCreateOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { probeMetrics } from "../../cluster/probe.js";
 import { withClient } from "../../connect/cluster-request.js";
+import { findEndpoints } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls.js";
 import type { Chosen, Context } from "../../context.js";
@@ -49,15 +50,14 @@ function settingsOf(argv: CreateArguments): StreamCreateOptions {
 async function isNeverCompacted(
   context: Context,
   argv: CreateArguments,
-  leader: string | null,
+  leader: MemberInfo | undefined,
 ): Promise<boolean> {
-  if (leader === null) return false;
-  const found = await probeMetrics(
-    leader,
-    parseDuration("--timeout", argv.timeout),
-    findTls(argv, context),
-    await findLogin(argv, context),
-  );
+  if (leader === undefined || leader.client === null) return false;
+  const timeoutMs = parseDuration("--timeout", argv.timeout);
+  const [tls, login] = [findTls(argv, context), await findLogin(argv, context)];
+  const [given] = findEndpoints(argv.endpoints, context.env, context.cwd);
+  const relayed = given && (await probeMetrics({ ...given, member: leader.name }, timeoutMs, tls, login));
+  const found = relayed?.ok ? relayed : await probeMetrics({ address: leader.client }, timeoutMs, tls, login);
   return found.ok && new MetricsText(found.value).value("raftkv_history_keep_seconds") === 0;
 }
 
@@ -70,7 +70,7 @@ async function create(context: Context, argv: CreateArguments): Promise<ExitCode
   if (argv.json) sayJson(context, info);
   else say(context, info.created ? "created" : "updated: the stream already existed");
   const isTrimmed = info.keepMs + info.keepBytes + info.keepRecords > 0;
-  const leader = members.find((member) => member.leader)?.client ?? null;
+  const leader = members.find((member) => member.leader);
   if (isTrimmed && (await isNeverCompacted(context, argv, leader))) context.err.write(NEVER_COMPACTED);
   return EXIT.done;
 }

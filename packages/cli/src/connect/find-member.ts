@@ -1,0 +1,97 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { NodeStatus } from "@raftkv/node";
+import { Late, statusAlong } from "../cluster/probe.js";
+import type { Probe, Question } from "../cluster/probe.js";
+import { normalAddress } from "./address.js";
+import { RelayRefused } from "./route.js";
+import type { Route } from "./route.js";
+
+/** A member's own address gets this head start. An address behind a firewall never answers, not even with an error. */
+const HEAD_START_MS = 500;
+
+export interface Found {
+  readonly route: Route;
+  readonly probe: Probe<NodeStatus>;
+  /** Set if a node is too old to pass the request on, or to take it. */
+  readonly isOld?: boolean;
+}
+
+/** A node that has answered, and can pass requests on to the other members. */
+export interface Entrance {
+  readonly address: string;
+  readonly status: NodeStatus;
+}
+
+/**
+ * Asks whichever node is behind a given address. A load balancer may send the next request elsewhere, so the route
+ * names that node if the address is not its own and the node can be asked by name.
+ */
+export async function findAt(address: string, question: Question): Promise<Found> {
+  const direct = await ask({ address }, question);
+  if (!direct.probe.ok || isOwnAddress({ address, status: direct.probe.value })) return direct;
+  const named = await ask({ address, member: direct.probe.value.name }, question);
+  return named.probe.ok ? named : direct;
+}
+
+/** Asks a member at its advertised address, and through `entrance` if that address does not lead to it (C13). */
+export async function findMember(
+  { address, name }: { readonly address: string; readonly name: string },
+  entrance: Entrance,
+  question: Question,
+): Promise<Found> {
+  const over = new AbortController();
+  const { signal } = over;
+  const isMember = ({ probe }: Found): boolean =>
+    probe.ok && probe.value.name === name && probe.value.clusterId === entrance.status.clusterId;
+  // A refusal or a bad certificate at the member's address is a fault that another route must not hide.
+  const isFinal = (found: Attempt): boolean =>
+    found.probe.ok ? isMember(found) : !isOutOfReach(found.error);
+  const direct = ask({ address }, { ...question, signal });
+  const headStartMs = Math.min(HEAD_START_MS, question.timeoutMs >> 2);
+  try {
+    const early = await Promise.race([direct, pause(headStartMs, null, { signal })]);
+    if (early !== null && isFinal(early)) return early;
+    const timeoutMs = question.timeoutMs - (early === null ? headStartMs : 0);
+    const relayed = ask({ address: entrance.address, member: name }, { ...question, timeoutMs, signal });
+    return await Promise.race([
+      direct.then(async (found) => (isFinal(found) ? found : better(found, await relayed, entrance))),
+      relayed.then(async (found) => (found.probe.ok ? found : better(await direct, found, entrance))),
+    ]);
+  } finally {
+    over.abort();
+  }
+}
+
+interface Attempt extends Found {
+  readonly error: NodeJS.ErrnoException | null;
+}
+
+async function ask(route: Route, question: Question): Promise<Attempt> {
+  let error: Attempt["error"] = null;
+  const probe = await statusAlong(route, false, { ...question, onError: (thrown) => (error = thrown) });
+  return { route, probe, error };
+}
+
+/** If the entrance is behind a forwarded port, the failure at the advertised address alone would mislead. */
+function better(direct: Attempt, relayed: Attempt, entrance: Entrance): Found {
+  if (relayed.probe.ok) return relayed;
+  const isOld = relayed.error instanceof RelayRefused && relayed.error.status === 400;
+  if (direct.probe.ok || isOld) return { ...direct, isOld };
+  if (relayed.probe.denial !== undefined) return relayed;
+  if (isOwnAddress(entrance)) return direct;
+  const reason = `${direct.probe.reason}; through ${entrance.address}: ${relayed.probe.reason}`;
+  return { route: direct.route, probe: { ok: false, reason } };
+}
+
+function isOutOfReach(error: Attempt["error"]): boolean {
+  if (error === null) return false;
+  const { code, syscall } = error;
+  return (
+    error instanceof Late || error instanceof AggregateError || syscall !== undefined || code === "ECONNRESET"
+  );
+}
+
+function isOwnAddress({ address, status }: Entrance): boolean {
+  const client = status.members.find(({ name }) => name === status.name)?.client ?? null;
+  return client === null || normalAddress(client) === address;
+}

@@ -1,0 +1,45 @@
+import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
+import { request as requestInClear } from "node:http";
+import { splitAddress } from "./address.js";
+import { requestOver } from "./tls.js";
+import type { Tls } from "./tls.js";
+
+/** The way to a node's pages. With `member`, the node at `address` passes the request on to that member (C13). */
+export interface Route {
+  readonly address: string;
+  readonly member?: string | undefined;
+}
+
+/** The node at the address has declined to pass a request on. A node of 0.3.0 or older answers with 400. */
+export class RelayRefused extends Error {
+  readonly status: number;
+
+  constructor({ statusCode = 0, statusMessage }: IncomingMessage) {
+    super(`${statusMessage} (HTTP ${statusCode})`);
+    this.status = statusCode;
+  }
+}
+
+/** Sends a request without a body, on a connection of its own, because a pooled one could outlive the command. */
+export async function requestAlong(
+  { address, member }: Route,
+  tls: Tls | null,
+  { signal, ...page }: Pick<RequestOptions, "headers" | "method" | "path"> & { readonly signal: AbortSignal },
+): Promise<IncomingMessage> {
+  const parts = splitAddress(address);
+  if (parts === null) throw new Error(`${address} is not HOST:PORT`);
+  const start = await requestOver(tls);
+  return new Promise((resolve, reject) => {
+    const send = (request: ClientRequest) => request.on("error", reject).end();
+    const dial = { ...parts, signal, agent: false };
+    if (member === undefined) return void send(start({ ...dial, ...page }, resolve));
+    const headers = { connection: "upgrade", upgrade: "websocket", "x-raftkv-member": member };
+    const upgrade = start({ ...dial, path: "/v1/client", headers }, (response) => {
+      response.destroy();
+      reject(new RelayRefused(response));
+    });
+    send(upgrade).once("upgrade", (_response, socket) =>
+      send(requestInClear({ ...parts, ...page, signal, createConnection: () => socket }, resolve)),
+    );
+  });
+}

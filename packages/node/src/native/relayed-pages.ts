@@ -1,0 +1,51 @@
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { ClientOrigin } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Authority } from "../auth/authority.js";
+import { NEEDS } from "../auth/needs.js";
+import type { ClientAddress } from "../net/client-address.js";
+import { createHttpServer } from "../net/http-server.js";
+
+const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
+
+/**
+ * Serves one request for a page, such as `/health`, inside an upgraded connection. An operator who reaches only one
+ * member can thus ask every member, which checks the login and answers as it does at its own address (C13).
+ */
+export class RelayedPages {
+  readonly #address: ClientAddress;
+  readonly #authority: Authority;
+  /** This server only parses, and never listens. */
+  readonly #http: Server;
+  /** Maps each connection that has not sent its request yet to a function that cancels its deadline. */
+  readonly #awaited = new WeakMap<Socket, () => void>();
+
+  constructor(address: ClientAddress, authority: Authority) {
+    this.#address = address;
+    this.#authority = authority;
+    this.#http = createHttpServer(address.limits.handshakeMs, null);
+    this.#http.on("request", (request, response) => this.#request(request, response));
+  }
+
+  serve(socket: Socket, origin: ClientOrigin): void {
+    if (!this.#address.admit(socket)) return void socket.destroy();
+    // The socket's own certificate is the relaying member's, and must not become the client's login.
+    this.#authority.vouch(socket, origin);
+    const timer = setTimeout(() => socket.destroy(), this.#address.limits.handshakeMs);
+    const cancel = (): void => clearTimeout(timer);
+    this.#awaited.set(socket.once("close", cancel), cancel);
+    this.#http.emit("connection", socket);
+    socket.write(UPGRADED);
+  }
+
+  #request(request: IncomingMessage, response: ServerResponse): void {
+    const { socket, url = "" } = request;
+    this.#awaited.get(socket)?.();
+    if (!this.#awaited.delete(socket)) return void socket.destroy();
+    response.setHeader("connection", "close");
+    // The console is left out, because a node chooses its mode by the address on which it listens.
+    if (Object.hasOwn(NEEDS.http, url.split("?")[0] ?? "")) this.#address.page(request, response);
+    else response.writeHead(404).end();
+  }
+}
