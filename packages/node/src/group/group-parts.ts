@@ -95,7 +95,7 @@ export interface GroupParts {
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;
   const { appliedIndex, pace, raft, replica } = recovered;
-  const { isStopped, onApplied, onFailed, onPersisted, onResult, step } = loop;
+  const { onApplied, onFailed, onPersisted, onResult, step } = loop;
 
   const writes = new PendingWrites();
   const readers = new Readers();
@@ -136,11 +136,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const healing = data === null ? null : assembleHealing(host, loop, { raft, data, applier });
   const checkpointer = assembleCheckpointer(host, { raft, data, applier, step });
   const snapshots = data?.snapshots ?? null;
-  const onInstalled = (index: LogIndex): void => {
-    healing?.replaced(index);
-    loop.onInstalled(index);
-  };
-  const snapshotTasks = new SnapshotTasks({ log, applier, snapshots, isStopped, onInstalled, onFailed });
+  const snapshotTasks = new SnapshotTasks({ ...loop, log, applier, snapshots, healing });
   // A damaged store applies nothing, and `CatchUp` stops accepting entries when too many are unapplied. Report 0 during
   // healing, so that the log keeps growing (R26).
   const unapplied = (): number =>

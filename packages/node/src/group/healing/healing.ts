@@ -132,9 +132,28 @@ export class Healing {
     this.#sources.lost(peer);
   }
 
-  /** Ends the healing, if any, after a snapshot at `index` has replaced the store. */
-  replaced(index: LogIndex): void {
-    if (this.#damage === null) return;
+  /**
+   * Must be called when a snapshot at `index` has replaced the store. Ends the healing, if any, and returns true. If the
+   * snapshot is damaged itself, healing goes on or begins, and the result is false.
+   */
+  replaced(index: LogIndex): boolean {
+    const { healingsMax, logger, onFailed, replica } = this.#options;
+    const { damage } = replica;
+    if (damage === null) {
+      if (this.#damage !== null) this.#end(index);
+    } else if (this.#damage === null) {
+      if (!this.takes(damage)) onFailed(damage);
+    } else if ((this.#healed += 1) >= healingsMax) onFailed(damage);
+    else {
+      logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
+      this.#damage = damage;
+      this.#sources.reset();
+      this.#note(damage);
+    }
+    return damage === null;
+  }
+
+  #end(index: LogIndex): void {
     const { applier, logger, replica, step } = this.#options;
     removeDamageNote(replica.directory);
     this.#healedDamage = this.#damage;
@@ -205,9 +224,7 @@ export class Healing {
       return !isStopped();
     });
     this.#isInstalling = false;
-    if (!isInstalled) return;
-    this.replaced(base.index);
-    onInstalled(base.index);
+    if (isInstalled && this.replaced(base.index)) onInstalled(base.index);
   }
 
   #remind(nowMs: number): void {

@@ -1,7 +1,14 @@
 import { StateMachine, bootstrapCatalog } from "@raftkv/fsm";
-import { Store, installSnapshot, settleSnapshot } from "@raftkv/store";
+import {
+  Store,
+  StoreCorruptError,
+  installSnapshot,
+  levelFailure,
+  peekCheckpoint,
+  settleSnapshot,
+} from "@raftkv/store";
 import type { HashPoint } from "@raftkv/fsm";
-import type { LogBegin, SnapshotReader, StoreCorruptError, StoreOptions, WhenDurable } from "@raftkv/store";
+import type { LogBegin, SnapshotReader, StoreOptions, WhenDurable } from "@raftkv/store";
 import { invariant, logIndex } from "raft-ts";
 import type { LogIndex } from "raft-ts";
 
@@ -94,11 +101,11 @@ export class Replica {
 
   /** The number in the name of the store's directory, or 0 if it is unknown. */
   get generation(): number {
-    return this.#live?.store.checkpointed?.generation ?? this.#unopened?.generation ?? 0;
+    return this.#unopened?.generation ?? this.#live?.store.checkpointed?.generation ?? 0;
   }
 
   get appliedIndex(): LogIndex {
-    return logIndex(this.#live?.store.applied.index ?? this.#unopened?.appliedIndex ?? 0);
+    return logIndex(this.#unopened?.appliedIndex ?? this.#live?.store.applied.index ?? 0);
   }
 
   async checkpoint(whenDurable: WhenDurable): Promise<LogIndex> {
@@ -118,21 +125,33 @@ export class Replica {
   }
 
   /**
-   * Closes the store and opens the received snapshot in its place. Nothing may be applied meanwhile. A failure is
-   * fatal, because the exchange cannot be rolled back. The next start then completes the exchange.
+   * Closes the store and opens the received snapshot in its place. Nothing may be applied meanwhile. The exchange cannot
+   * be rolled back, so a snapshot that was damaged after it had been received leaves `damage` set (S12). Any other
+   * failure is fatal, and the next start then completes the exchange.
    */
-  async exchange(): Promise<void> {
-    this.#exchanging = this.#exchange();
+  async exchange(index: LogIndex): Promise<void> {
+    this.#exchanging = this.#exchange(index);
     await this.#exchanging;
     this.#exchanging = null;
   }
 
-  async #exchange(): Promise<void> {
+  async #exchange(appliedIndex: LogIndex): Promise<void> {
     await this.#live?.store.close();
-    await installSnapshot(this.directory);
-    const store = await this.#openStore();
-    this.#makeLive(store);
-    this.#damage = store.damage;
+    try {
+      await installSnapshot(this.directory).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== "ENOENT") throw error;
+        throw new StoreCorruptError(error.path ?? this.directory, "the received snapshot", "none");
+      });
+      const store = await this.#openStore();
+      this.#makeLive(store);
+      this.#damage = store.damage;
+    } catch (error) {
+      const damage = levelFailure(this.directory, error);
+      if (!(damage instanceof StoreCorruptError)) throw error;
+      const generation = (await peekCheckpoint(this.directory))?.generation ?? 0;
+      this.#unopened = { damage, generation, appliedIndex };
+      this.#damage = damage;
+    }
   }
 
   #intactStore(): Store {
@@ -153,6 +172,7 @@ export class Replica {
     const machine = new StateMachine(store, { logFormat: this.#logFormat });
     machine.onHashCheck = (point) => this.onHashCheck(point);
     this.#live = { store, machine };
+    this.#unopened = null;
   }
 
   /** Closes the store. With `checkpoint` it takes a checkpoint first, unless the store has failed or is damaged. */

@@ -1,4 +1,5 @@
 import type { LogIndex, LogWriter, SnapshotTask } from "raft-ts";
+import type { Healing } from "../healing/healing.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
 import type { Applies } from "./applier.js";
 
@@ -7,6 +8,7 @@ export interface SnapshotTasksOptions {
   readonly applier: Applies;
   /** Null on a witness, whose snapshots consist only of the log's base (R24). */
   readonly snapshots: GroupSnapshots | null;
+  readonly healing: Pick<Healing, "replaced"> | null;
   readonly isStopped: () => boolean;
   /** Called when a snapshot up to `index` has been installed and can be read. */
   readonly onInstalled: (index: LogIndex) => void;
@@ -42,7 +44,7 @@ export class SnapshotTasks {
     suspended: Promise<void>,
     logSeq: number,
   ): Promise<void> {
-    const { applier, isStopped, log, onInstalled, snapshots } = this.#options;
+    const { applier, healing, isStopped, log, onInstalled, snapshots } = this.#options;
     // The snapshot's base must be durable in the log before the store is replaced (S10).
     const mayBegin = async (): Promise<boolean> => {
       await Promise.all([
@@ -55,7 +57,10 @@ export class SnapshotTasks {
     };
     const installed = snapshots === null ? await mayBegin() : await snapshots.install(base, mayBegin);
     if (!installed) return;
+    // Healing comes first, because it keeps the applier suspended if the snapshot is damaged (S12).
+    const isIntact = healing?.replaced(base.index) ?? true;
+    if (isStopped()) return;
     applier.resume(base.index);
-    onInstalled(base.index);
+    if (isIntact) onInstalled(base.index);
   }
 }

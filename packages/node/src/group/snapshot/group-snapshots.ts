@@ -171,7 +171,7 @@ export class GroupSnapshots {
     return this.#receiver.install(async () => {
       if (!(await mayBegin())) return false;
       const startMs = performance.now();
-      await replica.exchange();
+      await replica.exchange(base.index);
       // Stop the snapshots being sent to other members, because they were reading the store that has just been closed.
       this.#giver.sender.stop();
       this.#isAnnounced = raft.status().incomingSnapshot !== null;
@@ -179,6 +179,7 @@ export class GroupSnapshots {
         replica.appliedIndex === base.index,
         "the store that was installed is the one that the log names",
       );
+      if (replica.damage !== null) return true;
       const tookMs = Math.round(performance.now() - startMs);
       logger.info(
         { index: base.index, tookMs },

@@ -1,3 +1,4 @@
+import { constants } from "node:fs";
 import { until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -18,6 +19,8 @@ const SETTINGS = {
   // A seal must not be mistaken for the write that records the intent.
   walSealAfterMs: 60_000,
 };
+
+const SPOILED = ["a damaged checkpoint", "a lost checkpoint", "a lost database"] as const;
 
 /** A stopped follower that needs a snapshot, and the steps of that snapshot's installation. */
 class Receiver {
@@ -82,6 +85,15 @@ class Receiver {
     release();
     await until("the snapshot is installed", () => !this.hasIncoming, { everyMs: 1 });
     expect(this.stores).to.have.length(2);
+  }
+
+  /** Spoils the received snapshot, which has been verified and waits for its installation. */
+  spoil(what: (typeof SPOILED)[number]): void {
+    const { disk } = this.cluster.machine(this.name);
+    const newest = Math.max(...this.stores.map((store) => Number(store.slice("store-".length))));
+    const path = `${DATA_DIR}/${GROUP}/${what.endsWith("database") ? `store-${newest}/CURRENT` : INCOMING}`;
+    if (what.startsWith("a lost")) disk.remove(path);
+    else disk.write(disk.open(path, constants.O_WRONLY), [Buffer.from("spoiled")], 0);
   }
 
   /** Kills the process, and drops the writes that its log was holding. */
@@ -179,4 +191,46 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
         cluster.machine(name).disk.remove(`${DATA_DIR}/${GROUP}/${file}`);
       expect(await cluster.failureOf(name)).to.include({ code: "DAMAGED" });
     }));
+});
+
+describe("a node whose received snapshot is spoiled just before its installation (S12)", () => {
+  for (const what of SPOILED) {
+    it(`fetches another one, without a restart, after ${what}`, () =>
+      withReceiver(async (receiver, revision) => {
+        const { cluster, name } = receiver;
+        const release = await receiver.receiveAll();
+        receiver.spoil(what);
+        release();
+        await until("it heals", async () => (await cluster.status(name)).healing !== null);
+        await expectEqual(cluster, revision);
+        await expectEqual(cluster, await putMany(cluster, 50));
+        await until("the other stores are removed", () => receiver.stores.length === 1);
+      }));
+
+    it(`goes on healing after ${what} in the snapshot that was to heal it`, () =>
+      withReceiver(async (receiver, revision) => {
+        const { cluster, name } = receiver;
+        const release = await receiver.receiveAll();
+        receiver.spoil("a damaged checkpoint");
+        release();
+        await until("it heals", async () => (await cluster.status(name)).healing !== null);
+        cluster.machine(name).disk.syncMs = 10;
+        await until("the second snapshot is whole", () => receiver.hasIncoming, { everyMs: 1 });
+        receiver.spoil(what);
+        await expectEqual(cluster, revision);
+        expect(await cluster.metric(name, "raftkv_snapshots_received_total")).to.equal(3);
+      }));
+
+    it(`heals after a crash that follows ${what}`, () =>
+      withReceiver(async (receiver, revision) => {
+        const { cluster, name } = receiver;
+        const release = await receiver.receiveAll();
+        receiver.spoil(what);
+        release();
+        await until("it heals", async () => (await cluster.status(name)).healing !== null);
+        receiver.kill();
+        cluster.launch(name);
+        await expectEqual(cluster, revision);
+      }));
+  }
 });

@@ -48,6 +48,7 @@ function tasks(options: { readonly stopped?: () => boolean } = {}) {
     log: log as unknown as LogWriter,
     applier: applier as unknown as Applies,
     snapshots: snapshots as unknown as GroupSnapshots,
+    healing: null,
     isStopped: options.stopped ?? (() => false),
     onInstalled: (index) => calls.push(`installed ${index}`),
     onFailed: (error) => calls.push((error as Error).message),

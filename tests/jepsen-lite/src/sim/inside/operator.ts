@@ -163,8 +163,6 @@ export class Operator {
   #isExcused(name: string, text: string): boolean {
     // A node with a damaged log exits if it finds too few other members, and tries again at its next start.
     if (name === this.returning && /^(?:WAL|LOG)_CORRUPT/.test(text)) return true;
-    // A node exits if a received store is damaged before it is installed. The next start heals that store.
-    if (name === this.flipped && /StoreCorruptError[^]*exchange/.test(text)) return true;
     return this.mayRunOutOfSpace.has(name) && /ENOSPC|No space left/i.test(text);
   }
 

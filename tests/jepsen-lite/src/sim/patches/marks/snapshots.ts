@@ -48,7 +48,7 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
   {
     name: "a snapshot is about to replace the store",
     file: "node/src/group/snapshot/group-snapshots.ts",
-    before: "await replica.exchange();",
+    before: "await replica.exchange(base.index);",
   },
   {
     name: "a start completes the installation of a snapshot",
