@@ -1,11 +1,9 @@
 // A request's body becomes messages, each of which is stored as one record. Messages become a response's body again.
+import { isUtf8 } from "node:buffer";
 import { HttpError, badRequest, warn } from "../errors.js";
 import type { Incoming } from "../exchange.js";
 import { mediaType } from "./headers.js";
-
-const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
-const SPACE = 0x20;
-const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+import { scanJson } from "./scan-json.js";
 
 export function isJson(contentType: string): boolean {
   return mediaType(contentType) === "application/json";
@@ -26,37 +24,37 @@ export async function readBody(request: Incoming, bytesMax: number): Promise<Buf
     warn("a request for a stream failed", message);
     throw new HttpError(500, "BODY_CONSUMED", message);
   }
-  const chunks: Uint8Array[] = [];
+  // The chunks are copied, because a body sent byte by byte would otherwise hold an object for each byte.
+  let body: Buffer = Buffer.alloc(0);
   let bytes = 0;
   try {
     for await (const chunk of source) {
+      const at = bytes;
       bytes += chunk.length;
       if (bytes > bytesMax) break;
-      chunks.push(chunk);
+      if (bytes > body.length) body = Buffer.concat([body], Math.min(Math.max(bytes, 2 * at), bytesMax));
+      body.set(chunk, at);
     }
   } catch {
     throw badRequest("the body is incomplete");
   }
   if (bytes > bytesMax) throw tooLarge();
-  return Buffer.concat(chunks);
+  return body.subarray(0, bytes);
 }
 
 /** In JSON mode, each element of an array is a message. Messages keep their bytes, so large numbers stay exact. */
 export function splitMessages(body: Buffer, contentType: string, countMax: number): Uint8Array[] {
   if (body.length === 0) return [];
   if (!isJson(contentType)) return [body];
-  try {
-    JSON.parse(UTF8.decode(body));
-  } catch {
-    throw badRequest("the body is not valid JSON in UTF-8");
-  }
-  const value = trim(body);
-  if (value[0] !== OPEN_ARRAY) return [value];
   const messages: Uint8Array[] = [];
-  for (const element of elementsOf(value.subarray(1, -1))) {
-    if (messages.push(element) > countMax)
-      throw new HttpError(413, "TOO_LARGE", `a body can have at most ${countMax} messages`);
-  }
+  let count = 0;
+  const isValid =
+    isUtf8(body) &&
+    scanJson(body, (start, end) => {
+      if ((count += 1) <= countMax) messages.push(body.subarray(start, end));
+    });
+  if (!isValid) throw badRequest("the body is not valid JSON in UTF-8");
+  if (count > countMax) throw new HttpError(413, "TOO_LARGE", `a body can have at most ${countMax} messages`);
   return messages;
 }
 
@@ -72,30 +70,4 @@ export function joinMessages(messages: readonly Uint8Array[], contentType: strin
   array.write("[");
   array.write("]", bytes - 1);
   return array;
-}
-
-/** Splits the inside of a valid JSON array at its outermost commas. */
-function* elementsOf(list: Buffer): Generator<Buffer> {
-  let [start, depth, isInString] = [0, 0, false];
-  for (let at = 0; at < list.length; at += 1) {
-    const byte = list[at];
-    if (byte === BACKSLASH) at += 1;
-    else if (byte === QUOTE) isInString = !isInString;
-    else if (isInString) continue;
-    else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) depth += 1;
-    else if (byte === CLOSE_ARRAY || byte === CLOSE_OBJECT) depth -= 1;
-    else if (byte === COMMA && depth === 0) {
-      yield trim(list.subarray(start, at));
-      start = at + 1;
-    }
-  }
-  const last = trim(list.subarray(start));
-  if (last.length > 0) yield last;
-}
-
-function trim(json: Buffer): Buffer {
-  let [start, end] = [0, json.length];
-  while (start < end && (json[start] as number) <= SPACE) start += 1;
-  while (start < end && (json[end - 1] as number) <= SPACE) end -= 1;
-  return json.subarray(start, end);
 }

@@ -1,0 +1,73 @@
+// `JSON.parse` would hold the user's server for half a second on a megabyte of brackets, only to build a value that
+// nobody needs. This scanner accepts the same texts (RFC 8259) in one pass, and builds nothing.
+
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
+  Buffer.from('"\\,:[]{}');
+const [SPACE = 0, TAB, LINE_FEED, RETURN] = Buffer.from(" \t\n\r");
+const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
+const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
+const INVALID = -1;
+
+/** Returns whether `json` is valid. Reports the bounds of each element of an array, or of any other value as a whole. */
+export function scanJson(json: Buffer, onMessage: (start: number, end: number) => void): boolean {
+  const text = json.toString("latin1");
+  /** The closing bracket of each container that is open. */
+  const open: (number | undefined)[] = [];
+  let at = afterSpace(json, 0);
+  const messageDepth = json[at] === OPEN_ARRAY ? 1 : 0;
+  let start = at;
+  for (;;) {
+    if (open.at(-1) === CLOSE_OBJECT) at = afterName(json, text, at);
+    if (at === INVALID) return false;
+    if (open.length === messageDepth) start = at;
+    const byte = json[at];
+    if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
+      const close = byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT;
+      at = afterSpace(json, at + 1);
+      if (json[at] !== close) {
+        open.push(close);
+        continue;
+      }
+      at += 1;
+    } else at = byte === QUOTE ? afterString(json, text, at) : after(SCALAR, text, at);
+    if (at === INVALID) return false;
+    // A value has ended here, and so may the containers around it.
+    for (;;) {
+      if (open.length === messageDepth) onMessage(start, at);
+      at = afterSpace(json, at);
+      if (open.length === 0) return at === json.length;
+      if (json[at] === COMMA) break;
+      if (json[at] !== open.pop()) return false;
+      at += 1;
+    }
+    at = afterSpace(json, at + 1);
+  }
+}
+
+function afterSpace(json: Buffer, from: number): number {
+  for (let at = from; ; at += 1) {
+    const byte = json[at];
+    if (byte !== SPACE && byte !== LINE_FEED && byte !== TAB && byte !== RETURN) return at;
+  }
+}
+
+function afterName(json: Buffer, text: string, from: number): number {
+  const end = json[from] === QUOTE ? afterString(json, text, from) : INVALID;
+  const colon = end === INVALID ? INVALID : afterSpace(json, end);
+  return json[colon] === COLON ? afterSpace(json, colon + 1) : INVALID;
+}
+
+function afterString(json: Buffer, text: string, from: number): number {
+  for (let at = from + 1; at !== INVALID;) {
+    const byte = json[at] ?? 0;
+    if (byte === QUOTE) return at + 1;
+    if (byte < SPACE) break;
+    at = byte === BACKSLASH ? after(ESCAPE, text, at) : at + 1;
+  }
+  return INVALID;
+}
+
+function after(token: RegExp, text: string, from: number): number {
+  token.lastIndex = from;
+  return token.test(text) ? token.lastIndex : INVALID;
+}
