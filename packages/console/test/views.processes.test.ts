@@ -274,6 +274,52 @@ describeInBrowser("the console's views", () => {
     expect(await client.count({ prefix: "" })).to.equal(1);
   });
 
+  it("names the command that deletes a prefix of too many keys, with a word that any shell leaves alone", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    const words = {
+      "old/": "old/",
+      "$(a b)/": "'$(a b)/'",
+      "it's/": "697427732f --key-encoding hex",
+      "-x/": "2d782f --key-encoding hex",
+    };
+    for (const [prefix, word] of Object.entries(words)) {
+      await client.put(`${prefix}key`, "");
+      const page = await openPage(urlOf(cluster, `#/keys?prefix=${encodeURIComponent(prefix)}`));
+      const json = { code: "TOO_LARGE", error: "too many keys" };
+      await page.route("**/removePrefix", (route) => route.fulfill({ status: 413, json }));
+      await press(page, "Delete all…");
+      await press(page, "Delete 1 key");
+      const command = await page.locator("dialog .command").textContent();
+      expect(command).to.equal(`raftkv kv del ${word} --prefix --in-steps`);
+    }
+  });
+
+  it("goes through a large value when the typing pauses, and not at each keystroke", async () => {
+    const cluster = await startConsole();
+    await (await cluster.connect()).put("large", JSON.stringify(Array(5_000).fill("text"), null, 1));
+    const page = await openPage(urlOf(cluster, "#/keys?key=large"));
+    await press(page, "Edit");
+    await see(page, "The value is JSON.");
+    // The keystrokes are separated only by microtasks, in which the page renders and no timer fires.
+    const passes = await page.evaluate(`(async () => {
+      let passes = 0;
+      for (const [owner, name] of [[JSON, "parse"], [TextEncoder.prototype, "encode"]]) {
+        const real = owner[name];
+        owner[name] = function (text) { passes += text.length > 10000; return real.call(this, text); };
+      }
+      const field = document.querySelector("textarea");
+      for (const key of "typo") {
+        field.value += key;
+        field.dispatchEvent(new Event("input"));
+        for (let turn = 0; turn < 10; turn += 1) await null;
+      }
+      return passes;
+    })()`);
+    expect(passes).to.equal(0);
+    await see(page, "The value is no longer valid JSON.");
+  });
+
   it("moves the leadership, and links to the other nodes when its own node dies", async () => {
     const cluster = await startConsole({ nodes: 3 });
     const next = (await cluster.leader()).name === "n2" ? "n3" : "n2";

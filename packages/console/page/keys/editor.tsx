@@ -1,5 +1,5 @@
-import { useMemo, useState } from "preact/hooks";
-import { fromHex, fromText, indentedJson, toHex, toText } from "../parts/bytes.js";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { fromHex, fromText, isJson, toHex, toText } from "../parts/bytes.js";
 import { CallError, call, useAction } from "../parts/calls.js";
 import { Panel, Problem, onSubmit } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
@@ -21,6 +21,8 @@ interface Draft {
 
 export const RECREATED =
   "The key is then created anew, without the lease or time to live that it may have had.";
+const CHECKED_AT_ONCE_CHARACTERS = 10_000;
+const PAUSE_MS = 600;
 const NOTHING: Version = { value: "", modRevision: 0 };
 /** A draft outlasts a visit to another key or view. A new key's draft has the empty name, which no key can have. */
 const drafts = new Map<string, Draft>();
@@ -62,8 +64,34 @@ function valueOf(draft: Draft): string {
   return value;
 }
 
-function isJson(bytes: string | null): boolean {
-  return indentedJson(toText(bytes ?? "") ?? "") !== null;
+/** Returns the draft in its other form, or null if that form cannot hold the same bytes. */
+function toggled(draft: Draft): Draft | null {
+  const { isHex, text } = contentOf(draft);
+  const bytes = isHex ? fromHex(text) : valueOf(draft);
+  const other = bytes === null ? null : isHex ? editableText(bytes) : toHex(bytes);
+  const next = { ...draft, isHex: !isHex, text: other };
+  return other !== null && (!isHex || valueOf(next) === bytes) ? next : null;
+}
+
+/** Returns what the page says about a draft. The checks go through the whole value. */
+function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
+  const { isHex, text } = contentOf(draft);
+  // Every text can be shown as bytes.
+  if (!isHex) return { mayToggle: true, isJson: isJson(text) };
+  return { mayToggle: toggled(draft) !== null, isJson: isJson(toText(fromHex(text) ?? "")) };
+}
+
+/** Follows a short draft at once, and a long one when the typing has paused. */
+function useSettled(draft: Draft): Draft {
+  const settled = useRef(draft);
+  const [, redraw] = useState(draft);
+  const isLong = (draft.text ?? "").length > CHECKED_AT_ONCE_CHARACTERS;
+  if (!isLong) settled.current = draft;
+  useEffect(() => {
+    const timer = isLong ? setTimeout(() => redraw((settled.current = draft)), PAUSE_MS) : undefined;
+    return () => clearTimeout(timer);
+  }, [draft, isLong]);
+  return settled.current;
 }
 
 function ValueField({
@@ -75,11 +103,10 @@ function ValueField({
   isBusy: boolean;
   setDraft: (draft: Draft) => void;
 }) {
-  const { isHex, text } = contentOf(draft);
-  const bytes = isHex ? fromHex(text) : valueOf(draft);
-  const other = bytes === null ? null : isHex ? editableText(bytes) : toHex(bytes);
-  const wasJson = useMemo(() => isJson(draft.base.value), [draft.base.value]);
-  const toggled = { ...draft, isHex: !isHex, text: other };
+  const { isHex, text } = useMemo(() => contentOf(draft), [draft]);
+  const settled = useSettled(draft);
+  const facts = useMemo(() => factsOf(settled), [settled]);
+  const wasJson = useMemo(() => isJson(toText(draft.base.value)), [draft.base.value]);
   return (
     <>
       <label>
@@ -96,14 +123,14 @@ function ValueField({
         <input
           type="checkbox"
           checked={isHex}
-          disabled={isBusy || other === null || valueOf(toggled) !== bytes}
-          onChange={() => setDraft(toggled)}
+          disabled={isBusy || (isHex && !facts.mayToggle)}
+          onChange={() => setDraft(toggled(draft) ?? { ...draft })}
         />
         Edit as bytes
       </label>
       {wasJson && (
         <p class="muted" role="status">
-          {isJson(bytes) ? "The value is JSON." : "The value is no longer valid JSON."}
+          {facts.isJson ? "The value is JSON." : "The value is no longer valid JSON."}
         </p>
       )}
     </>

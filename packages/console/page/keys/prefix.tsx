@@ -1,6 +1,6 @@
 // These two questions are about all keys under a prefix. Both go through the keys at one revision, and show progress.
 import { useState } from "preact/hooks";
-import { download, toText } from "../parts/bytes.js";
+import { download, keyWords, toText } from "../parts/bytes.js";
 import { CallError, call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { counted, size } from "../parts/format.js";
@@ -17,6 +17,7 @@ interface PrefixProps {
 
 export function DeletePrefix({ onClose, prefix }: PrefixProps) {
   const [count, setCount] = useState(0);
+  const [areTooMany, setTooMany] = useState(false);
   const { data: revision, error } = useLoad<number>(prefix, async (signal) => {
     let [keys, at] = [0, 0];
     for (let from: string | null = ""; from !== null;) {
@@ -29,9 +30,12 @@ export function DeletePrefix({ onClose, prefix }: PrefixProps) {
   const remove = async (): Promise<void> => {
     const { isDone } = await call("removePrefix", { prefix, revision: revision ?? 0 }).catch(
       (refusal: CallError) => {
-        const advice =
-          "These are too many keys for one transaction. Delete smaller prefixes, or use raftkv kv del with --prefix.";
-        throw refusal.code === "TOO_LARGE" ? new CallError(refusal.code, advice) : refusal;
+        if (refusal.code !== "TOO_LARGE") throw refusal;
+        setTooMany(true);
+        throw new CallError(
+          refusal.code,
+          "These are too many keys for one transaction. Nothing was deleted.",
+        );
       },
     );
     if (isDone) return;
@@ -62,6 +66,12 @@ export function DeletePrefix({ onClose, prefix }: PrefixProps) {
         </span>
         .
       </p>
+      {areTooMany && (
+        <p>
+          This command deletes any number of keys, in several transactions:{" "}
+          <Command>{`raftkv kv del ${keyWords(prefix)} --prefix --in-steps`}</Command>
+        </p>
+      )}
       <Problem error={error} />
     </Confirm>
   );

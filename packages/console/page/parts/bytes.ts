@@ -49,13 +49,28 @@ export function fromHex(text: string): string | null {
   return digits.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)));
 }
 
+/**
+ * Spells a key for a command line. Hex is used for anything that a shell, the command's parser or a copy from the page
+ * could change: quotes, backslashes, white space, a leading dash, and characters outside ASCII.
+ */
+export function keyWords(bytes: string): string {
+  if (/^[\w/][\w/.:-]*$/.test(bytes)) return bytes;
+  const isPlain = /^(?!-)(?:[!-&(-[\]-~]| (?! ))*$/.test(bytes);
+  return isPlain ? `'${bytes}'` : `${toHex(bytes).replace(/\s/g, "")} --key-encoding hex`;
+}
+
+/** Checks for a JSON object or array. */
+export function isJson(text: string | null): boolean {
+  try {
+    return typeof (JSON.parse(text ?? "") ?? 0) === "object";
+  } catch {
+    return false;
+  }
+}
+
 /** Indents a JSON object or array, or returns null. It moves only white space, so large numbers keep their digits. */
 export function indentedJson(text: string): string | null {
-  try {
-    if (typeof (JSON.parse(text) ?? 0) !== "object") return null;
-  } catch {
-    return null;
-  }
+  if (!isJson(text)) return null;
   let depth = 0;
   const line = (): string => `\n${"  ".repeat(Math.min(depth, 40))}`;
   return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
