@@ -38,21 +38,32 @@ spec:
           containers:
             - name: backup
               image: raftkv
-              # A snapshot gets its final name, and old ones are deleted, only after it has been verified.
+              # A snapshot gets its final name only after it has been verified. On a full volume the oldest snapshots
+              # make room for it, but the newest one that is intact always stays.
               command:
                 - sh
                 - -ec
                 - |
                   cd /backups
-                  rm -rf unverified
-                  mkdir unverified
-                  name=$(date -u +%Y-%m-%dT%H%M%SZ).snap
-                  raftkv snapshot save "unverified/$name"
-                  raftkv snapshot inspect "unverified/$name"
-                  mv "unverified/$name" .
+                  rm -rf unverified .*.tmp
+                  snapshots() { ls | grep -x '....-..-..T......Z[.]snap'; }
+                  good=
+                  until said=$(raftkv snapshot save unverified 2>&1); do
+                    echo "$said"
+                    case $said in *ENOSPC* | *EDQUOT*) ;; *) exit 1 ;; esac
+                    for one in $(snapshots | sort -r); do
+                      if [ -z "$good" ] && raftkv snapshot inspect "$one" > /dev/null; then good=$one; fi
+                    done
+                    oldest=$(snapshots | grep -vxF "$good" | head -n 1)
+                    if [ -z "$oldest" ]; then echo "the volume has no room for two snapshots: enlarge it"; exit 1; fi
+                    echo "the volume is full: deleting $oldest"
+                    rm "$oldest"
+                  done
+                  raftkv snapshot inspect unverified
+                  mv unverified "$(date -u +%Y-%m-%dT%H%M%SZ).snap"
                   sync .
-                  ls ????-??-??T??????Z.snap | head -n "-$KEEP" | xargs rm -f
-                  ls *.snap
+                  snapshots | head -n "-$KEEP" | xargs rm -f
+                  snapshots
               env:
                 - { name: KEEP, value: "28" }
                 - name: NAMESPACE

@@ -50,19 +50,20 @@ spec:
             # The data is in a subdirectory of the volume, so that a restore can set the old data aside.
             - --data-dir=/var/lib/raftkv/data
             - --history-keep-ms=1h
-            - --listen-client=0.0.0.0:7401
+            # [::] stands for every address of the pod, in IPv4 and in IPv6.
+            - --listen-client=[::]:7401
             - --advertise-client=$(POD).$(DOMAIN):7401
             - --cert-file=/etc/raftkv/cert.pem
             - --key-file=/etc/raftkv/key.pem
             - --client-cert-auth
             - --trusted-ca-file=/etc/raftkv/ca.pem
-            - --listen-peer=0.0.0.0:7501
+            - --listen-peer=[::]:7501
             - --advertise-peer=$(POD).$(DOMAIN):7501
             - --peer-cert-file=/etc/raftkv/cert.pem
             - --peer-key-file=/etc/raftkv/key.pem
             - --peer-trusted-ca-file=/etc/raftkv/ca.pem
             # The kubelet has no client certificate, so the probes use this address. It gives no access to keys.
-            - --listen-metrics=0.0.0.0:7601
+            - --listen-metrics=[::]:7601
           env:
             - name: POD
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

@@ -1,4 +1,5 @@
 // A stand-in for the kubelet. It runs a pod's own command, variables, volumes and probes in the sandbox.
+// Pods have IPv6 alone, because the rehearsal of Compose covers IPv4.
 import {
   chmodSync,
   chownSync,
@@ -48,14 +49,14 @@ export class Kubelet {
   }
 
   start(name: string, template: PodTemplate): Pod {
-    const link = this.#sandbox.attach();
+    const link = this.#sandbox.attach(6);
     const container = this.#run(name, template, link);
     return new Pod({ name, template, link, container, onEnd: () => this.#sandbox.detach(link) });
   }
 
   /** Runs a Job's pod to its end, and returns its output. @throws {Error} the pod failed. */
   runJob(template: PodTemplate, name = "job"): Promise<string> {
-    return outputOf(this.#run(name, template, this.#sandbox.attach()));
+    return outputOf(this.#run(name, template, this.#sandbox.attach(6)));
   }
 
   #run(name: string, { spec }: PodTemplate, link: Link): Container {
@@ -196,7 +197,7 @@ export class Pod {
 
   /** Yields true after each success, and false whenever the failures in a row reach the probe's threshold. */
   async *#verdicts(probe: Probe): AsyncGenerator<boolean> {
-    const endpoint = `${this.address}:${this.port(probe.httpGet.port)}`;
+    const endpoint = `[${this.address}]:${this.port(probe.httpGet.port)}`;
     for (let failures = 0; !this.#isEnding; await delay(1000 * probe.periodSeconds)) {
       const answer = await httpGet(endpoint, probe.httpGet.path, 1000 * probe.timeoutSeconds).catch(
         () => null,

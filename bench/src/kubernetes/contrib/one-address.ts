@@ -6,7 +6,6 @@ import type { Server } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { OWN_ADDRESS } from "./sandbox.js";
 
 const PAUSE_MS = 20;
 const COUNTER = "counter";
@@ -27,7 +26,7 @@ export async function forward(port: number, backends: () => readonly Backend[]):
     near.on("error", () => far.destroy()).pipe(far);
     far.on("error", () => near.destroy()).pipe(near);
   });
-  await once(server.listen(port, OWN_ADDRESS), "listening");
+  await once(server.listen(port, "::"), "listening");
   return server;
 }
 

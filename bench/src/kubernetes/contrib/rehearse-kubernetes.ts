@@ -1,6 +1,7 @@
 // Plays the life of the StatefulSet in the sandbox: forming, an update, a lost volume, a backup and a restore.
 import assert from "node:assert/strict";
-import { readdirSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@raftkv/client";
@@ -134,6 +135,9 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
   await step("the CronJob saves and verifies a snapshot, and deletes the oldest", async () => {
     snapshot = await backUp(kubelet);
   });
+  await step("the CronJob recovers from a full volume, and keeps the last good snapshot", () =>
+    backUpOnFullVolume(kubelet, readFileSync(join(kubelet.volume("raftkv-backups"), snapshot))),
+  );
   await step("the restore Job brings that snapshot back", async () => {
     await client.put(`written/after the backup`, "-1");
     await client.close();
@@ -150,7 +154,7 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
   service.close();
 }
 
-/** Runs the CronJob's pod on a new volume, and again on a full one. Returns the name of the newest snapshot. */
+/** Runs the CronJob's pod on a new volume, and again on one with all its snapshots. Returns the newest one's name. */
 async function backUp(kubelet: Kubelet): Promise<string> {
   const template = backupTemplate();
   const volume = kubelet.volume("raftkv-backups");
@@ -167,4 +171,35 @@ async function backUp(kubelet: Kubelet): Promise<string> {
   assert.equal(snapshots().length, keep);
   assert.notEqual(snapshots()[0], "1900-01-01T000000Z.snap");
   return snapshots().at(-1) as string;
+}
+
+async function backUpOnFullVolume(kubelet: Kubelet, snapshot: Buffer): Promise<void> {
+  const volume = kubelet.volume("raftkv-backups");
+  const [old, good, bad] = [1901, 1902, 1903].map((year) => `${year}-01-01T000000Z.snap`) as [
+    string,
+    string,
+    string,
+  ];
+  const fill = (name: string): void => {
+    const { bavail, bsize } = statfsSync(volume);
+    writeFileSync(join(volume, name), Buffer.alloc(bavail * bsize), { flag: "a" });
+  };
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=16m,mode=777", "backups", volume]);
+  try {
+    writeFileSync(join(volume, good), snapshot);
+    writeFileSync(join(volume, bad), "");
+    mkdirSync(join(volume, "unverified"));
+    writeFileSync(join(volume, ".unverified.0123456789ab.tmp"), "");
+    fill(old);
+    await kubelet.runJob(backupTemplate());
+    const [, , newest = "", ...others] = readdirSync(volume).sort();
+    assert.deepEqual([readdirSync(volume).sort().slice(0, 2), others], [[good, bad], []]);
+    // Now the newest snapshot is damaged, and a file that the job does not own takes the rest of the volume.
+    writeFileSync(join(volume, newest), "");
+    fill("other");
+    await assert.rejects(kubelet.runJob(backupTemplate()), /enlarge it/);
+    assert.deepEqual(readdirSync(volume).sort(), [good, "other"]);
+  } finally {
+    execFileSync("umount", [volume]);
+  }
 }

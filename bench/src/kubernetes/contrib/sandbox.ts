@@ -9,9 +9,11 @@ import { ROOT, contribText } from "./manifests.js";
 /** The options of `unshare`. */
 export const OWN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 
-/** These addresses are reserved for documentation (RFC 5737). The first one belongs to this process. */
+/** These addresses are reserved for documentation (RFC 5737, 3849). The first of each family belongs to this process. */
 const SUBNET = "192.0.2";
 export const OWN_ADDRESS = `${SUBNET}.1`;
+const SUBNET_V6 = "2001:db8:";
+const OWN_ADDRESS_V6 = `${SUBNET_V6}:1`;
 /** The hosts file keeps its size, so that an update is one write and no reader sees an empty file. */
 const HOSTS_BYTES = 2048;
 
@@ -20,6 +22,7 @@ const SET_UP = `
 ip link set lo up
 ip link add name hub type bridge
 ip address add ${OWN_ADDRESS}/24 dev hub
+ip address add ${OWN_ADDRESS_V6}/64 dev hub nodad
 ip link set hub up
 mount -t tmpfs run /run
 mount --bind own-hosts /etc/hosts
@@ -85,7 +88,7 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 export class Sandbox {
   readonly directory: string;
-  readonly #addresses = new Map<string, string>();
+  readonly #addresses = new Map<string, readonly string[]>();
   #links = 0;
 
   /** @param ownNames The only names that this process can resolve. They lead to its own address. */
@@ -100,26 +103,26 @@ export class Sandbox {
     execFileSync("sh", ["-ec", SET_UP, "sh", process.execPath, ROOT], { cwd: directory });
     symlinkSync("/opt/raftkv/packages/cli/bin/raftkv.cjs", join(directory, "image/opt/bin/raftkv"));
     this.publish("localhost", "127.0.0.1");
-    for (const name of ownNames) this.publish(name, OWN_ADDRESS);
+    for (const name of ownNames) this.publish(name, OWN_ADDRESS, OWN_ADDRESS_V6);
   }
 
-  /** Makes `name` resolve to `address` in all containers. */
-  publish(name: string, address: string): void {
-    this.#addresses.set(name, address);
-    const lines = [...this.#addresses].map(([host, at]) => `${at} ${host}\n`).join("");
+  /** Makes `name` resolve to `addresses` in all containers. */
+  publish(name: string, ...addresses: readonly string[]): void {
+    this.#addresses.set(name, addresses);
+    const lines = [...this.#addresses].flatMap(([host, all]) => all.map((at) => `${at} ${host}\n`)).join("");
     writeFileSync(join(this.directory, "hosts"), lines.padEnd(HOSTS_BYTES, "\n"), { flag: "r+" });
   }
 
-  /** Creates a network namespace with an address that was never used before. */
-  attach(): Link {
+  /** Creates a network namespace with one address, which was never used before. */
+  attach(family: 4 | 6 = 4): Link {
     this.#links += 1;
     const name = `pod${this.#links}`;
-    const address = `${SUBNET}.${this.#links + 1}`;
+    const address = `${family === 4 ? `${SUBNET}.` : `${SUBNET_V6}:`}${this.#links + 1}`;
     const script = `
       ip netns add ${name}
       ip link add name ${name} type veth peer name eth0 netns ${name}
       ip link set ${name} master hub up
-      ip -n ${name} address add ${address}/24 dev eth0
+      ip -n ${name} address add ${address}/${family === 4 ? "24" : "64 nodad"} dev eth0
       ip -n ${name} link set eth0 up
       ip -n ${name} link set lo up`;
     execFileSync("sh", ["-ec", script]);

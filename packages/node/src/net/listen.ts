@@ -6,15 +6,21 @@ import type { HostPort } from "../settings/host-port.js";
 
 /** Starts listening, and returns the bound IP address and port. @throws {ListenError} if binding fails. */
 export async function listen(server: Server, address: HostPort): Promise<HostPort> {
-  await new Promise<void>((resolve, reject) => {
-    const failed = (error: NodeJS.ErrnoException): void =>
-      reject(new ListenError(formatHostPort(address), error));
-    server.once("error", failed);
-    server.listen(address.port, address.host, () => {
-      server.off("error", failed);
-      resolve();
-    });
-  });
+  let error = await bind(server, address);
+  // `[::]` means every address of both families, so one setting also serves a kernel that has IPv6 turned off.
+  if (error?.code === "EAFNOSUPPORT" && address.host === "::")
+    error = await bind(server, { ...address, host: "0.0.0.0" });
+  if (error !== null) throw new ListenError(formatHostPort(address), error);
   const { address: host, port } = server.address() as AddressInfo;
   return { host, port };
+}
+
+function bind(server: Server, { host, port }: HostPort): Promise<NodeJS.ErrnoException | null> {
+  return new Promise((resolve) => {
+    server.once("error", resolve);
+    server.listen(port, host, () => {
+      server.off("error", resolve);
+      resolve(null);
+    });
+  });
 }
