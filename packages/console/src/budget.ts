@@ -10,8 +10,11 @@ const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
 /** A call that takes longer is cut off. The page gives up after the same time. */
 const CALL_MS_MAX = 30_000;
 
+/** Maps each call in progress to its sender, oldest first. */
+type Calls = Map<ServerResponse, string>;
+
 export class CallBudget {
-  readonly #calls = { strangers: new Set<ServerResponse>(), admitted: new Set<ServerResponse>() };
+  readonly #calls: Record<keyof typeof SHARES, Calls> = { strangers: new Map(), admitted: new Map() };
   readonly #requestsMax: number;
 
   /** @param requestsMax the number of HTTP requests that the node serves at once. */
@@ -20,9 +23,9 @@ export class CallBudget {
   }
 
   /** Counts a call until its reply has been sent. @throws {Refusal} OVERLOADED. */
-  enter(share: keyof typeof SHARES, response: ServerResponse): void {
+  enter(share: keyof typeof SHARES, sender: string, response: ServerResponse): void {
     const calls = this.#calls[share];
-    if (calls.size >= SHARES[share] * this.#requestsMax) throw overloaded();
+    if (calls.size >= SHARES[share] * this.#requestsMax && !makeRoom(calls, sender)) throw overloaded();
     if (response.destroyed) return;
     const { socket } = response.req;
     const timer = setTimeout(() => {
@@ -30,7 +33,7 @@ export class CallBudget {
       calls.delete(response);
       if (!socket.destroyed) response.destroy();
     }, CALL_MS_MAX).unref();
-    calls.add(response);
+    calls.set(response, sender);
     response.once("close", () => {
       clearTimeout(timer);
       calls.delete(response);
@@ -40,9 +43,24 @@ export class CallBudget {
   /** Must be called before a read's reply is sent. @throws {Refusal} OVERLOADED. */
   checkUnread(): void {
     let bytes = 0;
-    for (const { writableLength } of this.#calls.admitted) bytes += writableLength;
+    for (const { writableLength } of this.#calls.admitted.keys()) bytes += writableLength;
     if (bytes > UNREAD_BYTES_MAX) throw overloaded();
   }
+}
+
+/** Cuts the oldest call of the sender who has the most, unless that would leave it with fewer than the newcomer. */
+function makeRoom(calls: Calls, newcomer: string): boolean {
+  const bySender = new Map<string, ServerResponse[]>();
+  for (const [response, sender] of calls) {
+    if (!bySender.has(sender)) bySender.set(sender, []);
+    bySender.get(sender)?.push(response);
+  }
+  const [most = []] = [...bySender.values()].sort((one, other) => other.length - one.length);
+  const [oldest] = most;
+  if (oldest === undefined || most.length < (bySender.get(newcomer)?.length ?? 0) + 2) return false;
+  calls.delete(oldest);
+  oldest.destroy();
+  return true;
 }
 
 function overloaded(): Refusal {

@@ -1,5 +1,6 @@
 // A call takes and returns a JSON object. Keys and values are "byte strings", which have one character for each byte.
-import type { IncomingMessage } from "node:http";
+import type { ServerResponse } from "node:http";
+import { bodiesOf } from "@raftkv/node/internal";
 import type { Limits } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
 import type { Visitor } from "./visitor.js";
@@ -7,6 +8,8 @@ import type { Visitor } from "./visitor.js";
 /** JSON spells a control character with six bytes. */
 const BYTES_PER_BYTE = 6;
 const SMALL_BODY_BYTES = 16 * 1024;
+/** A call has a few plain fields. The slack lets `parse` name a field that has the wrong type. */
+const SHAPE = { depth: 4, parts: 64 };
 
 /** The kinds of arguments, as the page sends them. A `place` is a prefix or a cursor, and may be empty. */
 interface Sent {
@@ -40,32 +43,21 @@ export function byteString(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
 }
 
-/** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT or TOO_LARGE. */
+/** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT, TOO_LARGE or OVERLOADED. */
 export async function argumentsOf(
   { kind, takes }: Call,
-  request: IncomingMessage,
-  limits: Limits,
+  { sender, service }: Visitor,
+  response: ServerResponse,
 ): Promise<Parameters<Call["run"]>[1]> {
-  const bytes = kind === "open" ? 0 : 2 * limits.keyBytes + (kind === "write" ? limits.valueBytes : 0);
-  const body = await readJson(request, SMALL_BODY_BYTES + BYTES_PER_BYTE * bytes);
+  const { limits } = service;
+  const dataBytes = kind === "open" ? 0 : 2 * limits.keyBytes + (kind === "write" ? limits.valueBytes : 0);
+  const bytes = SMALL_BODY_BYTES + BYTES_PER_BYTE * dataBytes;
+  const body = await bodiesOf(service).read(response, sender, { ...SHAPE, bytes });
+  if ("code" in body) throw Refusal.of(body);
+  const given = body.json as Readonly<Record<string, unknown>>;
   return Object.fromEntries(
-    Object.entries(takes).map(([name, type]) => [name, parse(name, type, body[name], limits)]),
+    Object.entries(takes).map(([name, type]) => [name, parse(name, type, given[name], limits)]),
   );
-}
-
-async function readJson(request: IncomingMessage, bytesMax: number): Promise<Record<string, unknown>> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  // The rest of an oversized body is read and dropped, because a browser shows no reply while it is still sending.
-  for await (const chunk of request as AsyncIterable<Buffer>)
-    if ((bytes += chunk.length) <= bytesMax) chunks.push(chunk);
-  if (bytes > bytesMax)
-    throw new Refusal("TOO_LARGE", `the call has ${bytes} bytes: allowed are ${bytesMax}`);
-  try {
-    return Object(JSON.parse(Buffer.concat(chunks).toString())) as Record<string, unknown>;
-  } catch {
-    throw new Refusal("INVALID_ARGUMENT", "the body of the call is not JSON");
-  }
 }
 
 function parse(name: string, type: keyof Sent, given: unknown, limits: Limits): Received[keyof Sent] {

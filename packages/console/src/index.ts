@@ -59,8 +59,8 @@ async function serveCall(
   if (call.kind !== "open") visitor.admit();
   if (call.kind === "write" && modeOf(service) !== "on")
     throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
-  budget.enter(visitor.isAdmitted ? "admitted" : "strangers", response);
-  const result = await call.run(visitor, await argumentsOf(call, request, service.limits));
+  budget.enter(visitor.isAdmitted ? "admitted" : "strangers", visitor.sender, response);
+  const result = await call.run(visitor, await argumentsOf(call, visitor, response));
   if (call.kind === "read") budget.checkUnread();
   sendJson(response, 200, result);
 }

@@ -48,6 +48,12 @@ export class Visitor {
     return users !== undefined && users.rightsOf(this.login.numberIn(users)) !== null;
   }
 
+  /** Identifies the visitor for fair shares: by the user if there is one, and otherwise by the address. */
+  get sender(): string {
+    const number = this.login.numberIn(this.service.data()?.machine.users ?? null);
+    return number === 0 ? this.login.address : `user ${number}`;
+  }
+
   get connection(): ServiceConnection {
     if (this.#connection !== null) return this.#connection;
     const connection = this.service.connect({ unsentBytes: 0, onFull: () => undefined });

@@ -15,6 +15,7 @@ import { RelayedPages } from "./native/relayed-pages.js";
 import { Relays } from "./native/relays.js";
 import { ClientAddress } from "./net/client-address.js";
 import type { CombinedHandler } from "./net/protocol-handler.js";
+import { RequestBodies } from "./net/request-bodies.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
 import { KeptBytes } from "./pace/kept-bytes.js";
 import { memberAddresses } from "./peer/member-lists.js";
@@ -162,6 +163,7 @@ export class Frontend {
     const node = new NodeService({
       ...service,
       vitals: this.vitals,
+      bodies: new RequestBodies(address),
       forwarder,
       kept,
       scheduler,

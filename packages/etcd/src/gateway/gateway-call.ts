@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { JsonError, JsonReader } from "@raftkv/node/internal";
 import { ServedCall } from "../grpc/served-call.js";
 import type { ServedConnection } from "../grpc/served-connection.js";
 import type { ServedRoute } from "../grpc/served-route.js";
@@ -9,7 +10,6 @@ import { WireError } from "../wire/schema.js";
 import { fromJson } from "./from-json.js";
 import { JSON_TYPE, answerError, answerJson, httpStatusOf, streamError } from "./json-errors.js";
 import { JsonPieces } from "./json-pieces.js";
-import { JsonReader } from "./json-reader.js";
 import { toJson } from "./to-json.js";
 
 /** The CPU cost of one JSON byte and of one message, for throttling. The unit is the cost of one protobuf byte. */
@@ -89,7 +89,7 @@ export class GatewayCall extends ServedCall {
     try {
       isWaiting = this.#wantsRequests ? this.#dispatchAll() : false;
     } catch (error) {
-      if (!(error instanceof WireError)) throw error;
+      if (!(error instanceof WireError || error instanceof JsonError)) throw error;
       this.cancel({ code: STATUS.invalidArgument, message: error.message });
       isWaiting = false;
     }
@@ -140,7 +140,7 @@ export class GatewayCall extends ServedCall {
     }
   }
 
-  /** Dispatches the complete requests. Returns true if a request still has to wait. @throws {WireError} */
+  /** Dispatches the complete requests. Returns true if a request still has to wait. @throws {WireError | JsonError} */
   #dispatchAll(): boolean {
     const isDuplex = this.method.kind === "duplex";
     while (this.#wantsRequests && this.#hasRequest()) {

@@ -1,4 +1,4 @@
-import { ByteQueue } from "../http2/byte-queue.js";
+import { ByteQueue } from "@raftkv/protocol/internal";
 import { headerValue } from "../http2/header-field.js";
 import type { RequestHead } from "../http2/request-head.js";
 import type { Stream, StreamListener } from "../http2/stream.js";

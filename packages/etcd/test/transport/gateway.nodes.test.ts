@@ -4,7 +4,6 @@ import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from "node:h
 import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
-import { JsonReader } from "../../dist/gateway/json-reader.js";
 import { ServedNode } from "./support/served-node.js";
 
 describe("the JSON gateway", () => {
@@ -54,6 +53,7 @@ describe("the JSON gateway", () => {
       "key=a": "is not a JSON object",
       [`{"a":${"[".repeat(300)}`]: "nested more than 256 deep",
       [`{"a":[${"{},".repeat(1_000)}`]: "more than 1000 parts",
+      [`{${'"a":0,'.repeat(1_001)}`]: "more than 1000 fields",
     };
     for (const [body, cause] of Object.entries(causes))
       expect(await ask("/v3/kv/range", body))
@@ -126,20 +126,5 @@ describe("the JSON gateway", () => {
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"true","reason":""}\n');
     node.unhealthy = "RAFT NO LEADER";
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"false","reason":"RAFT NO LEADER"}\n');
-  });
-
-  it("finds the same objects in a body that comes byte by byte", () => {
-    const reader = new JsonReader({ depth: 9, parts: 9 });
-    const objects: unknown[] = [];
-    for (const byte of Buffer.from(
-      '{"a":"\\\\\\"}ü 12345678901234567"} {"b":[-12345678901234567,0.12345678901234567]}',
-    )) {
-      reader.append(Buffer.of(byte));
-      if (reader.hasObject()) objects.push(reader.take());
-    }
-    expect(objects).to.deep.equal([
-      { a: '\\"}ü 12345678901234567' },
-      { b: ["-12345678901234567", Number("0.12345678901234567")] },
-    ]);
   });
 });

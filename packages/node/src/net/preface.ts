@@ -51,6 +51,10 @@ function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => v
     }
     socket.off("error", destroy);
     toParser();
+    // A body that begins in a large first chunk pauses the socket at once. The parser reads the socket's handle directly,
+    // and Node.js restarts that handle after this callback, so the whole body would pile up in memory (C7). A listener
+    // for "data" makes the parser read through the stream, which does stay paused.
+    if (head.length >= socket.readableHighWaterMark) socket.on("data", look).off("data", look);
     socket.unshift(head);
   };
   const late = (): void => {

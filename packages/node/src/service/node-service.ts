@@ -5,6 +5,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { NOT_SHOWN, overloaded } from "../base/refusals.js";
 import type { NodeStatus } from "./status.js";
 import type { Logger } from "../log-lines/logger.js";
+import type { RequestBodies } from "../net/request-bodies.js";
 import type { Formation } from "../peer/formation.js";
 import type { Serving } from "../group/serving.js";
 import type { NodeOptions } from "../settings/options.js";
@@ -26,7 +27,13 @@ export interface NodeServiceOptions extends ConnectionOptions {
   readonly serving: () => Serving | null;
   readonly status: (hash: boolean | number) => Promise<NodeStatus>;
   readonly vitals: VitalsExchange;
+  readonly bodies: RequestBodies;
   readonly onFailed: (error: unknown) => void;
+}
+
+/** The reader of request bodies is for raftkv's own protocols, and is therefore not a member of `Service`. */
+export function bodiesOf(service: Service): RequestBodies {
+  return (service as NodeService).bodies;
 }
 
 export class NodeService implements Service {
@@ -34,6 +41,7 @@ export class NodeService implements Service {
   readonly limits: Limits;
   readonly logger: Logger;
   readonly auth: Authenticator;
+  readonly bodies: RequestBodies;
   readonly #parts: NodeServiceOptions;
 
   constructor(parts: NodeServiceOptions) {
@@ -41,6 +49,7 @@ export class NodeService implements Service {
     this.limits = parts.limits;
     this.logger = parts.logger;
     this.auth = parts.authority;
+    this.bodies = parts.bodies;
     this.#parts = parts;
   }
 

@@ -37,7 +37,7 @@ export const CLIENT_KNOBS = {
     min: 1 * MIB,
     max: 64 * GIB,
     unit: "bytes",
-    description: "incomplete frames of all clients; above this, the largest holders are disconnected",
+    description: "incomplete frames and bodies of all clients; above this, the largest are dropped",
   },
   maxKeptBytes: {
     default: 256 * MIB,

@@ -22,7 +22,7 @@ export const HTTP2_KNOBS = {
     min: 16,
     max: 10_000_000,
     unit: "count",
-    description: "nested messages and list elements per gRPC or JSON request",
+    description: "nested messages and list elements per gRPC or JSON request, and fields per JSON request",
   },
   http2HeaderBytes: {
     default: 64 * KIB,

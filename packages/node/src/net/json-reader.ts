@@ -1,13 +1,12 @@
 import { isUtf8 } from "node:buffer";
-import { ByteQueue } from "../http2/byte-queue.js";
-import { WireError } from "../wire/schema.js";
-import type { DecodeLimits } from "../wire/schema.js";
+import { ByteQueue } from "@raftkv/protocol/internal";
 
-const [QUOTE, BACKSLASH, COMMA, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] = Buffer.from('"\\,{}[]');
+const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_OBJECT, CLOSE_OBJECT, OPEN_LIST, CLOSE_LIST] =
+  Buffer.from('"\\,:{}[]');
 /** The bytes allowed between objects: white space and the byte order mark. */
 const BETWEEN_VALUES = new Set(Buffer.from(" \t\r\n\uFEFF"));
 /**
- * `DecodeLimits.parts` limits the number of list elements and nested messages. The scanner estimates list elements by
+ * `JsonLimits.parts` limits the number of list elements and nested messages. The scanner estimates list elements by
  * counting commas. Most commas only separate an object's fields, so a comma counts as a quarter of a part.
  */
 const PARTS_OF_COMMA = 1 / 4;
@@ -15,21 +14,34 @@ const NUMBER_BYTES = new Set(Buffer.from("0123456789+-.eE"));
 /** An integer with this many digits may exceed 2^53. */
 const LONG_DIGITS = 16;
 
-/** Splits a request body into JSON objects, and checks each against the limits before parsing it. */
+export interface JsonLimits {
+  readonly depth: number;
+  readonly parts: number;
+}
+
+export class JsonError extends Error {
+  override readonly name = "JsonError";
+}
+
+/**
+ * Splits a request body into JSON objects, and checks each against the limits before parsing it. Every JSON body that a
+ * node accepts goes through this class, because `JSON.parse` takes seconds for a few megabytes of brackets (C5, C7).
+ */
 export class JsonReader {
-  readonly #limits: DecodeLimits;
+  readonly #limits: JsonLimits;
   readonly #bytes = new ByteQueue();
   /** The scan position in the first object. The fields below hold the scanner's state at that position. */
   #at = 0;
   #depth = 0;
   #parts = 0;
+  #fields = 0;
   #isInString = false;
   #isWhole = false;
   #numberAt = 0;
   /** The start and end offsets of long integers, which `JSON.parse` would round. */
   #longIntegers: number[] = [];
 
-  constructor(limits: DecodeLimits) {
+  constructor(limits: JsonLimits) {
     this.#limits = limits;
   }
 
@@ -46,15 +58,15 @@ export class JsonReader {
     return this.#bytes.capacity;
   }
 
-  append(chunk: Buffer): void {
-    this.#bytes.append(chunk, 0, chunk.length);
+  append(chunk: Buffer, bytesMax = Infinity): void {
+    this.#bytes.append(chunk, 0, chunk.length, bytesMax);
   }
 
   clear(): void {
     this.#bytes.clear();
   }
 
-  /** Continues scanning, and returns whether the first object is complete. @throws {WireError} */
+  /** Continues scanning, and returns whether the first object is complete. @throws {JsonError} */
   hasObject(): boolean {
     if (this.#at === 0) this.#skipToObject();
     const bytes = this.#bytes.view();
@@ -72,7 +84,7 @@ export class JsonReader {
     return this.#isWhole;
   }
 
-  /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {WireError} */
+  /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {JsonError} */
   take(): unknown {
     const bytes = this.#bytes.view();
     const bounds = [0, ...this.#longIntegers, this.#at];
@@ -86,20 +98,21 @@ export class JsonReader {
     this.#bytes.drop(this.#at);
     this.#at = 0;
     this.#parts = 0;
+    this.#fields = 0;
     this.#numberAt = 0;
     this.#isWhole = false;
     this.#longIntegers = [];
     try {
       return JSON.parse(text);
     } catch (error) {
-      throw new WireError(`the request is not valid JSON: ${(error as Error).message}`);
+      throw new JsonError(`the request is not valid JSON: ${(error as Error).message}`);
     }
   }
 
   #skipToObject(): void {
     const bytes = this.#bytes.view();
     const at = bytes.findIndex((byte) => !BETWEEN_VALUES.has(byte));
-    if (at >= 0 && bytes[at] !== OPEN_OBJECT) throw new WireError("the request is not a JSON object");
+    if (at >= 0 && bytes[at] !== OPEN_OBJECT) throw new JsonError("the request is not a JSON object");
     this.#bytes.drop(at < 0 ? bytes.length : at);
   }
 
@@ -111,16 +124,19 @@ export class JsonReader {
     if (byte === QUOTE) this.#isInString = true;
     else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#isWhole = --this.#depth === 0;
     else if (byte === COMMA) this.#count(PARTS_OF_COMMA);
+    // Fields are counted by themselves, because one with a new name costs `JSON.parse` as much as a whole object.
+    else if (byte === COLON && ++this.#fields > this.#limits.parts)
+      throw new JsonError(`the message has more than ${this.#limits.parts} fields`);
     else if (byte === OPEN_OBJECT || byte === OPEN_LIST) {
       this.#count(1);
       if (++this.#depth > this.#limits.depth)
-        throw new WireError(`the message is nested more than ${this.#limits.depth} deep`);
+        throw new JsonError(`the message is nested more than ${this.#limits.depth} deep`);
     }
   }
 
   #count(parts: number): void {
     this.#parts += parts;
     if (this.#parts > this.#limits.parts)
-      throw new WireError(`the message has more than ${this.#limits.parts} parts`);
+      throw new JsonError(`the message has more than ${this.#limits.parts} parts`);
   }
 }
