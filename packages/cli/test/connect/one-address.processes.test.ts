@@ -17,6 +17,11 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
 const CLIENT_TLS = { RAFTKV_CACERT: pem("ca"), RAFTKV_CERT: pem("client"), RAFTKV_KEY: pem("client-key") };
+const TLS = {
+  ca: readFileSync(pem("ca")),
+  cert: readFileSync(pem("client")),
+  key: readFileSync(pem("client-key")),
+};
 const NODE_TLS = {
   certFile: pem("server"),
   keyFile: pem("server-key"),
@@ -117,14 +122,8 @@ describe("the commands through one address of a follower, when no advertised add
     expect(await raftkv(["user", "grant", "raftkv test server", "root"], { env })).to.include({ code: 0 });
     await must("auth enable");
     await cluster.settled();
-    const tls = Object.fromEntries(
-      (["ca", "cert", "key"] as const).map((role, at) => [
-        role,
-        readFileSync(Object.values(CLIENT_TLS)[at] ?? ""),
-      ]),
-    );
     const route = { address: env["RAFTKV_ENDPOINTS"] ?? "", member: other };
-    const stranger = await requestAlong(route, tls, {
+    const stranger = await requestAlong(route, TLS, {
       path: "/v1/snapshot",
       signal: new AbortController().signal,
     });
@@ -181,6 +180,17 @@ describe("the commands through one address of a follower, when no advertised add
       (await allCommands()).filter((name) => !isCovered(name)),
       "commands left out",
     ).to.deep.equal([]);
+  });
+
+  it("whoami knows the user of a certificate as soon as it is added, which `auth enable --create-root` needs", async () => {
+    const { cluster, follower } = await hidden(await freePorts(3), { settings: NODE_TLS });
+    const { auth } = await cluster.connect({ endpoints: [await forwardTo(cluster, follower)], tls: TLS });
+    for (let round = 0; round < 5; round += 1) {
+      await auth.addUser("raftkv test client", null);
+      expect(await auth.whoami()).to.equal("raftkv test client");
+      await auth.deleteUser("raftkv test client");
+      expect(await auth.whoami()).to.equal(null);
+    }
   });
 
   it("health fails for a member that is down, and for members without a majority", async () => {

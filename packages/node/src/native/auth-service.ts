@@ -112,7 +112,11 @@ export class AuthService {
     const { authority } = this.#options;
     if (authority.users() === null) return authority.noUsers();
     if (proof.kind === "password") return authority.ofPassword(base, proof.name, proof.password, isWanted);
-    if (proof.kind === "connection") return authority.enabled && authority.isVoid(base) ? NO_LOGIN : base;
+    if (proof.kind === "connection") {
+      // A follower may not have applied the change that added or deleted the certificate's user.
+      if (typeof base.proof === "string") await authority.catchUp();
+      return authority.enabled && authority.isVoid(base) ? NO_LOGIN : base;
+    }
     const login = await authority.ofTicket(base, proof.ticket);
     if (login !== null || !authority.enabled) return login ?? new Login(base.address, 0);
     if (authority.isAhead(proof.ticket) && !authority.isConfirmed) return NOT_CURRENT;
