@@ -85,6 +85,15 @@ describe("raftkv status", () => {
     expect(paths.slice(1)).to.deep.equal(["/v1/status", "/v1/status?hash=true"]);
   });
 
+  it("shares its warnings with health, which also prints the reason of a /health that passes", async () => {
+    const node = await start(({ url }, response) => {
+      const probe = url === "/health" ? { status: "ok", reason: "ALARM NOSPACE" } : {};
+      answerJson(response, 200, url === "/v1/status" ? statusOf({ clockAlarm: "n2 is ahead" }) : probe);
+    });
+    const { code, err } = await raftkv(["health", "--endpoints", node.endpoint]);
+    expect([code, err]).to.deep.equal([0, "n1 says: ALARM NOSPACE\nalarm of n1: n2 is ahead\n"]);
+  });
+
   it("draws a table on a terminal", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf()));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint], { isTTY: true });
