@@ -177,7 +177,7 @@ describe("A command's bytes", () => {
       [[1, 1, ...stamp, 0, 0, 9, 1], /a field of 9 bytes does not fit at byte 11 of 12/],
       [[1, 12, ...stamp, 0, 1], /1 extra bytes at byte 9/],
       [[1, 10, ...stamp, 0, 255, 255, 255, 255, 255, 255, 255, 255, 1], /above 2\^53 - 1/],
-      [[1, 13, ...stamp, 0, 1, 99, 1], /setting 99 is not in the range 1 to 13/],
+      [[1, 13, ...stamp, 0, 1, 99, 1], /setting 99 is not in the range 1 to 14/],
       [[1, 2, ...stamp, 0, 0, 3, 0], /unknown range tag 3/],
       [[1, 3, ...stamp, 0, 1, 5, 0, 0, 0, 0], /target 5/],
       [[1, 3, ...stamp, 0, 1, 0, 4, 0, 0, 0], /relation 4/],

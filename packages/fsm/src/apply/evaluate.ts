@@ -174,7 +174,8 @@ function grantLease(
   { index, state }: EntryContext,
 ): CommandResult {
   const { leases, leaseIds } = state;
-  const lease = chosen?.lease ?? (leases.has(index) ? SPARE_LEASES_FROM + index : index);
+  const usual = (state.settings.leaseBase ?? 0) + index;
+  const lease = chosen?.lease ?? (leases.has(usual) ? SPARE_LEASES_FROM + usual : usual);
   // Keys store a lease as a number, and a chosen id that is negative or too large gets a substitute number. The grant
   // is refused if a live lease has the same number, or if the number still maps to a different id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))

@@ -16,8 +16,11 @@ import { NewerFormatError } from "../errors.js";
  * - 6: kinds 16 to 23, setting 12, a user in the envelope, extra fields in puts, deletes, gets and grants, reserved
  *   stream keys, and the state pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  * - 7: kinds 24 to 26, setting 13, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
+ * - 8: setting 14 (`leaseBase`).
  */
-export const LOG_FORMAT = 7;
+export const LOG_FORMAT = 8;
+/** Lets a cluster that continues another one's data number its leases from a base of its own. */
+const LEASE_BASE_FORMAT = 8;
 /** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
 /**
@@ -68,6 +71,7 @@ export function formatOf(command: Command): number {
         command.settings.logFormat ?? LOG_FORMAT_BASE,
         command.settings.streamsMax === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT,
         command.settings.historyKeepMs === undefined ? LOG_FORMAT_BASE : CALENDAR_FORMAT,
+        command.settings.leaseBase === undefined ? LOG_FORMAT_BASE : LEASE_BASE_FORMAT,
       );
     default:
       return LOG_FORMAT_BASE;

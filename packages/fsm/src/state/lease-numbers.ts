@@ -1,7 +1,7 @@
 // Every key stores a lease number, whose meaning depends on the range that it falls in. These ranges must match
 // `lease-numbers.ts` in the protocol package.
 
-/** A lease's number is normally the log index of its grant. If that number is taken, this offset is added. */
+/** A lease's number is normally the log index of its grant, plus the setting `leaseBase`. If that number is taken, this offset is added. */
 export const SPARE_LEASES_FROM = 2 ** 50;
 /** A key with its own expiry time stores this offset plus that time, so such keys sort by expiry (F9). */
 export const DUE_MARKS_FROM = 2 ** 51;

@@ -36,6 +36,8 @@ export interface Settings {
   readonly streamsMax?: number;
   /** Added in log format 7, and changed only by `historyLimit`. It overrides the leader's own limit. 0 means forever. */
   readonly historyKeepMs?: number;
+  /** Added in log format 8. A lease's number is this plus the index of its grant. It is absent in an original cluster. */
+  readonly leaseBase?: number;
 }
 
 export const DEFAULT_STREAMS_MAX = 100_000;
@@ -69,6 +71,7 @@ const NAMES = [
   "logFormat",
   "streamsMax",
   "historyKeepMs",
+  "leaseBase",
 ] as const satisfies readonly (keyof Settings)[];
 
 export const SETTING_NAMES: readonly (keyof Settings)[] = NAMES;

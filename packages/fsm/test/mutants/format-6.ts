@@ -80,7 +80,7 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "this.#counter >= 0",
   ]),
   mutant("–", "two leases share a number", "apply/evaluate.ts", [
-    "leases.has(index) ? SPARE_LEASES_FROM + index : index",
-    "leases.has(index) ? SPARE_LEASES_FROM : index",
+    "leases.has(usual) ? SPARE_LEASES_FROM + usual : usual",
+    "leases.has(usual) ? SPARE_LEASES_FROM : usual",
   ]),
 ];

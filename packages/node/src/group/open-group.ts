@@ -97,9 +97,9 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
 
 /** The entries after the checkpoint will be applied again, so this node must support all their formats. */
 async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRestart> {
-  const { id, log, logger, record } = host;
+  const { id, log, logger, places, record } = host;
   const { appliedIndex } = replica;
-  const restart = await recover(id, log, record, appliedIndex);
+  const restart = await recover(id, log, record, appliedIndex, (server) => places.logFormatOf(server));
   const unapplied = { from: logIndex(appliedIndex + 1), to: restart.entries.to };
   await demandKnownFormats(log, id, unapplied, host.logFormat);
   if (replica.damage !== null) return { ...restart, isStoreDamaged: true };
@@ -117,9 +117,9 @@ async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRe
 }
 
 /** A witness has no checkpoint, so the base of its log counts as applied (R24). */
-async function recoverWitness({ id, log, logger, record }: GroupHost): Promise<RaftRestart> {
+async function recoverWitness({ id, log, logger, places, record }: GroupHost): Promise<RaftRestart> {
   const appliedIndex = logIndex(log.recovered(id)?.base.index ?? record.restored?.index ?? 0);
-  const restart = await recover(id, log, record, appliedIndex);
+  const restart = await recover(id, log, record, appliedIndex, (server) => places.logFormatOf(server));
   const lastIndex = restart.entries.to - 1;
   logger.info({ lastIndex }, `opened group ${id} as a witness; the log reaches ${lastIndex}`);
   return restart;

@@ -8,6 +8,7 @@ import type { Configuration, MemberEntry, RecoveredShapes, ServerId } from "raft
 import { DataDirectoryError } from "../base/errors.js";
 import { configurationOf } from "../group/writes/entry-bodies.js";
 import { FIRST_GROUP } from "../group/open-group.js";
+import { leaseBaseEntry } from "../group/replica/lease-base.js";
 import { Replica } from "../group/replica/replica.js";
 import { isWitness, newServerId, openRecordOf, saveRecord } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
@@ -169,7 +170,7 @@ async function carryOut(
     group: FIRST_GROUP,
     hardState: { currentTerm: nextTerm, votedFor: null },
     base: null,
-    entries: [entry],
+    entries: [entry, leaseBaseEntry(clusterId, { ...header, index: logIndex(own.index + 1) })],
   });
   await new Promise<void>((resolve, reject) => {
     log.durability.wait(log.stats().nextSeq - 1, (error) => (error === null ? resolve() : reject(error)));

@@ -239,7 +239,8 @@ export class Model {
       case "leaseGrant": {
         const { ttlMs, chosen } = command;
         const { leasesMax } = this.settings;
-        const lease = chosen?.lease ?? this.index + (this.leases.has(this.index) ? 2 ** 50 : 0);
+        const usual = (this.settings.leaseBase ?? 0) + this.index;
+        const lease = chosen?.lease ?? usual + (this.leases.has(usual) ? 2 ** 50 : 0);
         if (this.leases.has(lease)) refuse("LEASE_EXISTS", { lease });
         if (this.leases.size >= leasesMax) refuse("OVERLOADED", { leasesMax });
         this.leases.set(lease, { ttlMs, dueMs: this.logTimeMs + ttlMs });

@@ -3,6 +3,7 @@ import type { Configuration, GroupId, LogIndex, LogWriter, RaftRestart, ServerId
 import { DataDirectoryError } from "../../base/errors.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { configurationOf } from "../writes/entry-bodies.js";
+import { LEASE_BASE_FORMAT, leaseBaseEntry } from "./lease-base.js";
 
 /**
  * Builds the Raft core's restart state from the log, and checks the log against the store's checkpoint (S3, S4).
@@ -16,6 +17,7 @@ export async function recover(
   log: LogWriter,
   record: NodeRecord,
   appliedIndex: LogIndex,
+  logFormatOf: (server: string) => number | null,
 ): Promise<RaftRestart> {
   const recovered = log.recovered(id);
   const shapes = log.shapes(id);
@@ -37,10 +39,20 @@ export async function recover(
     const [index, next] = [logIndex(begin.index), logIndex(begin.index + 1)];
     const hardState = { currentTerm: term(begin.term), votedFor: null };
     const base = { index, term: term(begin.term), configuration: initialConfiguration(record) };
-    log.append({ group: id, hardState, base, entries: [] });
+    // The entry has the snapshot's term, in which no member of this cluster leads. It is the same on every founder,
+    // so the first leader commits it before any grant. A founder of an older version could not apply it (F10).
+    const isUnderstood = record.members.every(
+      ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
+    );
+    const isContinued = record.restored !== null && record.start === "init" && isUnderstood;
+    const place = { group: id, term: base.term, index: next };
+    const first = isContinued ? [leaseBaseEntry(record.clusterId ?? "", place)] : [];
+    log.append({ group: id, hardState, base, entries: first });
     await durable(log);
-    const empty = { from: next, to: next, runs: [], sizes: [], configurations: [] };
-    return { hardState, base, entries: empty, appliedIndex };
+    const span = { from: next, to: logIndex(next + first.length) };
+    const runs = first.map(() => ({ ...span, term: base.term }));
+    const sizes = first.map(({ bytes }) => bytes.length);
+    return { hardState, base, entries: { ...span, runs, sizes, configurations: [] }, appliedIndex };
   }
   if (recovered.base.index > appliedIndex) {
     throw new DataDirectoryError(

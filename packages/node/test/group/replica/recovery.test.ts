@@ -50,7 +50,7 @@ describe("a member that was killed while it got the log (R25)", () => {
     const again = await LogWriter.open({ dir });
     try {
       const record = newRecord("n2", [], { start: "join" });
-      return await recover(GROUP, again, { ...record, membersIndex }, base.index);
+      return await recover(GROUP, again, { ...record, membersIndex }, base.index, () => null);
     } finally {
       await again.close();
     }
