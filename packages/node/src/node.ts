@@ -7,7 +7,8 @@ import { Frontend } from "./frontend.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { Formation } from "./peer/formation.js";
-import { leave } from "./group/leave.js";
+import { handOver } from "./hand-over.js";
+import { ClusterFile } from "./data-dir/cluster-file.js";
 import { warnOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
 import { formatHostPort } from "./settings/host-port.js";
@@ -38,6 +39,7 @@ export class Node implements RunningNode {
   readonly #logger: Logger;
   readonly #log: LogWriter;
   readonly #formation: Formation;
+  readonly #clusterFile: ClusterFile;
   readonly #transport: PeerTransport;
   readonly #space: DiskSpace;
   readonly #authority: Authority;
@@ -66,6 +68,7 @@ export class Node implements RunningNode {
       whyNotReplaced: (...asked) => this.#serving?.group.members.whyNotReplaced(...asked) ?? null,
       onRemoved: () => this.#removed(),
     });
+    this.#clusterFile = new ClusterFile(options, (message) => logger.warn(message));
     this.#transport = new PeerTransport({
       options,
       formation: this.#formation,
@@ -147,6 +150,7 @@ export class Node implements RunningNode {
         authority: this.#authority,
         metrics: () => this.#metrics.registry,
         service: () => this.#frontend.service,
+        linkTo: (name) => this.#transport.linkTo(name),
         snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),
       onFailed: (error) => this.fail(error),
@@ -157,7 +161,8 @@ export class Node implements RunningNode {
     return this.#serving?.group.term ?? this.#log.recovered(FIRST_GROUP)?.hardState.currentTerm ?? 0;
   }
 
-  async listen(): Promise<void> {
+  /** @param listensFirst whether to wait for calls of an existing cluster before forming one (R33). */
+  async listen(listensFirst: boolean): Promise<void> {
     await this.#space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
     if (quarantine !== null) {
@@ -173,7 +178,7 @@ export class Node implements RunningNode {
     tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
     if (this.#formation.formed) this.#formed();
     else {
-      this.#formation.start();
+      this.#formation.start(listensFirst);
       if (!this.#formation.formed) {
         const known = members.filter(({ serverId }) => serverId !== null).length;
         this.#logger.info({ known }, this.#whyNot());
@@ -248,6 +253,7 @@ export class Node implements RunningNode {
   #membersChanged(): void {
     this.#transport.connect();
     this.#frontend.membersChanged();
+    this.#clusterFile.keep(this.#formation.record, false);
   }
 
   /** Stops this node after its removal from the cluster. It must never serve or campaign again (R25). */
@@ -278,6 +284,7 @@ export class Node implements RunningNode {
         this.#formation.configured(configuration, index, isCommitted),
       onLeaderChanged: (leader) => {
         this.#ticker?.wake();
+        this.#clusterFile.keep(this.#formation.record, leader !== null);
         this.#metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
@@ -368,18 +375,8 @@ export class Node implements RunningNode {
     const serving = this.#serving;
     const { electionTimeoutMs } = this.#options;
     const hasFailed = (): boolean => this.#failure !== null;
-    if (serving !== null && !hasFailed()) {
-      const takeNoMore = (): void => this.#frontend.admission.close();
-      const { address } = this.#frontend;
-      await address.drain(() => !hasFailed());
-      await leave(serving.group, { electionTimeoutMs, transport: this.#transport, hasFailed, takeNoMore });
-      // Drain again, because the JSON gateway may have received calls over new connections during `leave`.
-      address.stopListening();
-      await address.drain(() => !hasFailed());
-      takeNoMore();
-      this.#transport.sendWatermark();
-      await this.#frontend.forwarding.drain();
-    }
+    const stopping = { frontend: this.#frontend, transport: this.#transport, electionTimeoutMs, hasFailed };
+    if (serving !== null && !hasFailed()) await handOver(serving.group, stopping);
     this.#ticker?.stop();
     this.#space.close();
     this.#frontend.admission.close();

@@ -7,6 +7,7 @@ import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
 import type { StartOptions } from "./settings/given-options.js";
+import { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 import { visibleLines } from "./base/visible-text.js";
 
 /** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
@@ -33,7 +34,8 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
   });
   // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
   const abandoned = parent === undefined ? [] : [parent.stop];
-  const node = await Promise.race([startNode(options, parts), crash, ...abandoned]).catch(
+  const mayHaveGrown = process.env[NEW_CLUSTER_VARIABLE] !== "1";
+  const node = await Promise.race([startNode(options, parts, mayHaveGrown), crash, ...abandoned]).catch(
     (error: unknown) => {
       throw withRemedy(error, options);
     },

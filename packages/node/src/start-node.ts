@@ -4,6 +4,7 @@ import { remarksOnName } from "./settings/given-path.js";
 import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
+import { demandRestorable, remarksOnRestored } from "./data-dir/restored.js";
 import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
@@ -22,24 +23,32 @@ import { demandWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
+ * @param mayHaveGrown whether a node that is listed alone may once have been given further members.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
-export async function startNode(given: StartOptions, parts: NodeParts = {}): Promise<Node> {
+export async function startNode(
+  given: StartOptions,
+  parts: NodeParts = {},
+  mayHaveGrown = false,
+): Promise<Node> {
   const options = withDefaults(given);
+  // With --init, the listed nodes are all empty only at a first start, unless a single lost disk empties them all.
+  const listensFirst = options.auto === true || (mayHaveGrown && options.initialCluster.length === 1);
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);
   await finishRetiring(options, parts);
   try {
-    return await open(options, parts);
+    return await open(options, parts, listensFirst);
   } catch (error) {
     await retireDamagedServer(options, parts, error);
-    return open(options, parts);
+    return open(options, parts, listensFirst);
   }
 }
 
-async function open(options: NodeOptions, parts: NodeParts): Promise<Node> {
+async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolean): Promise<Node> {
   checkDataDirectory(options);
+  demandRestorable(options);
   await tryAddresses(options);
   createDirectory(options.dataDir);
   const timings = new Timings();
@@ -72,7 +81,7 @@ async function open(options: NodeOptions, parts: NodeParts): Promise<Node> {
   // The next start moves a damaged log aside, so the exit code must ask for that start.
   if (options.auto === true) node.ended.catch((error: unknown) => markIfRecoverable(options, error));
   try {
-    await node.listen();
+    await node.listen(listensFirst);
     // Some damage to the log shows only when the log is compared with the store.
     const failure = options.auto === true ? await node.failureToOpen() : null;
     if (isLogDamage(failure)) throw failure;
@@ -84,10 +93,16 @@ async function open(options: NodeOptions, parts: NodeParts): Promise<Node> {
 }
 
 /** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
-function prepareDirectory({ auto, dataDir, start }: NodeOptions): readonly string[] {
+function prepareDirectory(options: NodeOptions): readonly string[] {
+  const { auto, dataDir, start } = options;
   const unmarked = markMounts(dataDir);
   // The `unmarked` warning says that the node would start empty if its disk were missing. That can happen only with
   // --init or --join, so the warning is left out for "resume". With --auto, starting empty is intended.
   const mayStartEmpty = start !== "resume" && auto !== true;
-  return [...remarksOnName(dataDir), ...remarksOnMounts(dataDir), ...(mayStartEmpty ? unmarked : [])];
+  return [
+    ...remarksOnRestored(options),
+    ...remarksOnName(dataDir),
+    ...remarksOnMounts(dataDir),
+    ...(mayStartEmpty ? unmarked : []),
+  ];
 }

@@ -131,6 +131,7 @@ export const NEEDS: {
     "/health": "anybody",
     "/ready": "anybody",
     "/voting": "anybody",
+    "/reached": "anybody",
     "/livez": "anybody",
     "/livez/serializable_read": "anybody",
     "/readyz": "anybody",

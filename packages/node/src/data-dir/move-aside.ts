@@ -15,6 +15,8 @@ import {
 // a subdirectory. The caller must hold the directory lock.
 
 const PREFIX = "damaged-";
+/** A restore sets a node's data aside in a directory whose name begins like this. */
+export const BEFORE_RESTORE = "before-restore-";
 const STAYS = new Set(["LOCK", "lost+found"]);
 
 function retiredPath(dataDir: string): string {
@@ -54,9 +56,11 @@ export function finishMoveAside(options: NodeOptions): string {
 }
 
 /** Moves the entries of `from` to `to`. If `from` is on a disk of its own, they go to its subdirectory `fallback`. */
-function moveContents(from: string, to: string, fallback: string): void {
+export function moveContents(from: string, to: string, fallback: string): void {
   if (!existsSync(from)) return;
-  const names = readdirSync(from).filter((name) => !STAYS.has(name) && !name.startsWith(PREFIX));
+  const names = readdirSync(from).filter(
+    (name) => !STAYS.has(name) && !name.startsWith(PREFIX) && !name.startsWith(BEFORE_RESTORE),
+  );
   const moveTo = (target: string): void => {
     createDirectory(target);
     for (const name of names) renameSync(join(from, name), join(target, name));

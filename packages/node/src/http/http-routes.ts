@@ -11,8 +11,10 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
 import { codeOf, forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
-import type { Service } from "../service/service.js";
 import { VERSION } from "../base/version.js";
+import { foreignWarning } from "../peer/foreign-members.js";
+import { Reached } from "./reached.js";
+import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
 import { setHistoryLimit } from "./history-route.js";
 
@@ -25,10 +27,9 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/snapshot": ["GET"],
 };
 
-export interface HttpRoutesOptions extends StatusSource {
+export interface HttpRoutesOptions extends StatusSource, ReachedSource {
   readonly authority: Authority;
   readonly metrics: () => Registry;
-  readonly service: () => Service;
   /** Returns null on a witness and while the node is not serving. */
   readonly snapshots: () => GroupSnapshots | null;
 }
@@ -37,8 +38,9 @@ export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
   const enqueue = serialQueue();
+  const reached = new Reached(options);
   return (request, response, protocols) => {
-    answer(options, enqueue, request, response, protocols).catch((error: unknown) => {
+    answer(options, { enqueue, reached }, request, response, protocols).catch((error: unknown) => {
       json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
@@ -46,7 +48,7 @@ export function httpRoutes(
 
 async function answer(
   options: HttpRoutesOptions,
-  enqueue: ReturnType<typeof serialQueue>,
+  { enqueue, reached }: { readonly enqueue: ReturnType<typeof serialQueue>; readonly reached: Reached },
   request: IncomingMessage,
   response: ServerResponse,
   protocols: CombinedHandler,
@@ -74,7 +76,8 @@ async function answer(
   switch (url.pathname) {
     case "/health": {
       const failure = failureOf(options);
-      const added = protocols.health(url.searchParams);
+      const warning = foreignWarning(options.formation.foreign.all);
+      const added = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
       const refusal = options.formation.standing.of(options.formation.record);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
       // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
@@ -101,11 +104,14 @@ async function answer(
       else json(response, 200, { status: "ready" });
       return;
     }
-    case "/voting": {
+    case "/voting":
+    case "/reached": {
+      const probe = url.pathname.slice(1);
       const unready = failureOf(options)?.reason ?? (await unreadyReason(options));
-      const reason = unready ?? (options.formation.isVoter ? null : "this member is not a voter");
-      if (reason === null) json(response, 200, { status: "voting" });
-      else json(response, 503, { status: "not voting", reason });
+      const notVoting = unready ?? (options.formation.isVoter ? null : "this member is not a voter");
+      const reason = notVoting ?? (probe === "reached" ? await reached.whyNot() : null);
+      if (reason === null) json(response, 200, { status: probe });
+      else json(response, 503, { status: `not ${probe}`, reason });
       return;
     }
     case "/v1/status":
@@ -130,7 +136,7 @@ async function answer(
     default:
       if (protocols.page(request, response)) return;
       json(response, 404, {
-        error: `there is no ${url.pathname}: /health, /ready, /voting, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
+        error: `there is no ${url.pathname}: /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });
   }
 }

@@ -12,7 +12,7 @@ const PROBES = new Set(
   Object.keys(NEEDS.http).filter((path) => NEEDS.http[path] === "anybody" && path !== "/version"),
 );
 const CLOSED = "--status-access closes /metrics here: ask the client address, which takes a login\n";
-const NOT_HERE = "this address has only /metrics, /health, /ready, /voting, /livez and /readyz\n";
+const NOT_HERE = "this address has only /metrics, /health, /ready, /voting, /reached, /livez and /readyz\n";
 /** The limit on connections and on concurrent requests. Only scrapers and probes use this address. */
 const CONNECTIONS_MAX = 32;
 

@@ -9,6 +9,8 @@ import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import { checkDataDirectory } from "../data-dir/identity.js";
+import { demandRestorable, remarksOnRestored } from "../data-dir/restored.js";
+import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import { readNodeOptions } from "../settings/options.js";
 import type { NodeOptions } from "../settings/options.js";
@@ -29,7 +31,7 @@ const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
 
 /** raftkv's environment variables that are not node settings. */
 const OTHER_VARIABLES =
-  /^RAFTKV_(?:CONFIG|ENDPOINTS|CLIENT_DIR$|CLUSTER_ID$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
+  /^RAFTKV_(?:CONFIG|ENDPOINTS|CLIENT_DIR$|CLUSTER_ID$|NEW_CLUSTER$|LOCK_|SEED$|TEST_|CACERT$|CERT$|KEY$|USER$|PASSWORD_FILE$)/;
 
 type Statfs = (path: string) => Promise<FileSystemSpace>;
 
@@ -61,10 +63,18 @@ export async function checkStart(
   demandMounted(options.dataDir);
   const existing = demandWritable(options.dataDir, settings.nameOf("dataDir"));
   checkDataDirectory(options);
+  demandRestorable(options);
   const quarantine = readQuarantine(options.dataDir);
   if (quarantine !== null) throw quarantine;
+  const resumes = existsSync(join(options.dataDir, "node.json"));
   const remarks = [
     ...unknownVariables(environment),
+    ...remarksOnRestored(options),
+    ...(resumes || !hasHadCluster(options)
+      ? []
+      : [
+          `${options.clusterFile} shows that this node has had a cluster, so it waits for that one and forms none`,
+        ]),
     ...remarksOnName(options.dataDir),
     ...remarksOnMounts(options.dataDir),
     ...(await spaceRemarks(options, existing, statfsOf)),
@@ -77,7 +87,7 @@ export async function checkStart(
     const found = settings.given(option);
     return found === null ? [] : [{ option, ...found }];
   });
-  return { options, resumes: existsSync(join(options.dataDir, "node.json")), given, remarks };
+  return { options, resumes, given, remarks };
 }
 
 async function spaceRemarks(

@@ -159,6 +159,11 @@ export class PeerAcceptor {
     });
   }
 
+  /** Whether the server has dialled this node and is still connected. */
+  has(serverId: string, lane: PeerHello["lane"]): boolean {
+    return this.#open.has(`${serverId}/${lane}`);
+  }
+
   /** Closes the connections of the peers that match `isCut`. The peers learn the reason when they reconnect. */
   cut(isCut: (peer: PeerHello) => boolean): void {
     for (const [socket, peer] of this.#peers) if (isCut(peer)) socket.terminate();

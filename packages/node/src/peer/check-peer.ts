@@ -1,21 +1,51 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../data-dir/identity.js";
+import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";
 
-/** Rejects a peer that does not belong to the one cluster that this empty node may join (R31). */
-export function otherCluster(
-  { formed, record, wantedClusterId }: Formation,
-  peer: PeerIdentity,
-): PeerRefusal | null {
-  if (formed || wantedClusterId === null || peer.clusterId === wantedClusterId) return null;
+export const NOT_THEIRS: PeerRefusal = {
+  code: "UNKNOWN_MEMBER",
+  message: "this node is not a member of that cluster",
+};
+
+/** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33). */
+export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
+  const { formed, lostCluster, record, wantedClusterId } = formation;
+  if (formed) return null;
+  const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
+  if (lostCluster !== null && peer.clusterId === null)
+    return refusal(
+      `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster)}`,
+    );
+  if (record.restored !== null && peer.clusterId !== null && !lists(peer, record)) {
+    return refusal(
+      `${record.name} was restored from a backup, but ${peer.name} runs in cluster ${peer.clusterId}: ` +
+        `stop and restore all members, or start ${record.name} with an empty directory to rejoin that cluster`,
+    );
+  }
+  if (wantedClusterId === null || peer.clusterId === wantedClusterId) return null;
   const cause = record.rejoins === wantedClusterId ? "its damaged data is from there" : "--cluster-id";
   const found =
     peer.clusterId === null
       ? "has no cluster: start the members that have data. If none has any, restore a backup, and start without --cluster-id"
       : `belongs to ${peer.clusterId}`;
-  const message = `${record.name} joins only cluster ${wantedClusterId} (${cause}), and ${peer.name} ${found}`;
-  return { code: "WRONG_CLUSTER", message };
+  return refusal(
+    `${record.name} joins only cluster ${wantedClusterId} (${cause}), and ${peer.name} ${found}`,
+  );
+}
+
+/** Returns the advice for an empty node whose `--cluster-file` exists. */
+export function afterLoss(clusterFile: string): string {
+  return (
+    "start the members that have data. If none has any, stop the nodes and run `raftkv snapshot restore FILE --config SETTINGS` for each. " +
+    `To begin an empty cluster instead, delete ${clusterFile} and the other nodes' such files, and restart the nodes`
+  );
+}
+
+/** Returns the id of the cluster whose member has refused this node as foreign, or null. Every release words it so. */
+export function clusterIn(refusal: string): string | null {
+  return /^\S+ belongs to cluster ([\da-f]{32}), but /.exec(refusal)?.[1] ?? null;
 }
 
 /** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */

@@ -7,10 +7,14 @@ import { formatHostPort } from "../settings/host-port.js";
 import { clusterIdOf, saveRecord } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
-import { checkPeer, otherCluster } from "./check-peer.js";
+import { hasHadCluster } from "../data-dir/cluster-file.js";
+import { Callers } from "./callers.js";
+import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
+import { ForeignMembers } from "./foreign-members.js";
 import { Founding, hasSameFounders } from "./founding.js";
 import { hasMissedRemoval, identityOf, isSame, lists, withUncommitted } from "./member-lists.js";
+import { entriesOf, recordsOf, withKnownClients, withPeer } from "./member-records.js";
 import type { Members } from "./member-lists.js";
 import { Standing } from "./standing.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
@@ -46,6 +50,8 @@ export interface FormationContext {
  */
 export class Formation {
   readonly standing: Standing;
+  readonly foreign = new ForeignMembers();
+  readonly callers = new Callers(() => this.#formWhenComplete());
   /** Whether this server is a voter in the newest configuration that it knows to be committed. */
   isVoter = false;
   /** The number of voters, once the group is open and if this server is one of them. Otherwise 0. */
@@ -53,6 +59,7 @@ export class Formation {
   /** Null without --auto. */
   readonly #founding: Founding | null;
   readonly #successors: Successors;
+  readonly #hadCluster: boolean;
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
   readonly #addressBook: AddressBook;
@@ -75,6 +82,7 @@ export class Formation {
     this.#options = options;
     this.#context = context;
     this.#record = record;
+    this.#hadCluster = hasHadCluster(options);
     this.#addressBook = new AddressBook(options.initialCluster);
     this.#founding = options.auto === true ? new Founding(record) : null;
     this.#successors = new Successors(context.whyNotReplaced);
@@ -95,10 +103,15 @@ export class Formation {
     return this.#options.clusterId ?? this.#record.rejoins ?? null;
   }
 
+  /** The `--cluster-file` that shows that this empty node has had a cluster, or null. It then forms none (R33). */
+  get lostCluster(): string | null {
+    const isEmpty = !this.formed && this.#record.restored === null;
+    return isEmpty && this.#hadCluster ? (this.#options.clusterFile ?? null) : null;
+  }
+
   get isJoining(): boolean {
-    return (
-      this.#record.start === "join" || this.wantedClusterId !== null || this.#founding?.seesCluster === true
-    );
+    const isBound = (this.wantedClusterId ?? this.lostCluster) !== null;
+    return this.#record.start === "join" || isBound || this.#founding?.seesCluster === true;
   }
 
   /** The members of the current configuration. While it is uncommitted, the previous members are included too. */
@@ -174,14 +187,7 @@ export class Formation {
   }
 
   entries(): MemberEntry[] {
-    return this.#record.members.map(({ client, name, peer, serverId: id, witness }) => ({
-      name,
-      id: id === null ? null : serverId(id),
-      peer,
-      client,
-      witness,
-      willVote: false,
-    }));
+    return entriesOf(this.#record.members);
   }
 
   /** Returns the identity that this node sends in every handshake. */
@@ -195,9 +201,10 @@ export class Formation {
     };
   }
 
-  /** Forms a single-node cluster immediately, since there are no peers to wait for. */
-  start(): void {
-    if (!this.formed) this.#formWhenComplete();
+  /** Forms a single-node cluster, at once or after listening for the members of an existing one (R33). */
+  start(listensFirst: boolean): void {
+    if (listensFirst) this.callers.listen();
+    this.#formWhenComplete();
   }
 
   /** Durably records that this server is about to take part in Raft, so that it never restarts without its log. */
@@ -229,7 +236,7 @@ export class Formation {
       this.#forgetUncommitted();
       return;
     }
-    const members = directory.members.map((entry) => this.#recordOf(entry));
+    const members = withKnownClients(recordsOf(directory.members), this.members);
     this.#uncommitted = isCommitted ? NONE : { members, membersIndex: index };
     if (isCommitted && !isSame(this.#record, { members, membersIndex: index }))
       this.#save({ ...this.#record, members, membersIndex: index });
@@ -256,6 +263,11 @@ export class Formation {
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (hasMissedRemoval(this.#record, peer)) this.#context.onRemoved();
     if (this.members.some(({ name }) => name === peer.name)) this.standing.met(peer);
+    if (!this.formed && peer.clusterId !== null && !lists(peer, this.#record)) {
+      // A cluster also greets the nodes that it has removed, and must not keep those from beginning anew.
+      if (!peer.members.some(({ name }) => name === this.#record.name)) return NOT_THEIRS;
+      this.callers.called(peer);
+    }
     const stranger = otherCluster(this, peer);
     if (stranger === null) this.#adopt(peer);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
@@ -336,7 +348,7 @@ export class Formation {
     // already changed, some of them may be gone, so this node joins like a new one.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
     if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
-    const adopted = members.map((member) => this.#withKnownClient(member));
+    const adopted = withKnownClients(members, this.members);
     const joined = { clusterId: peer.clusterId, members: adopted, membersIndex: peer.membersIndex };
     // A joining node starts with an empty configuration, and learns the voters from the leader's log (R21).
     this.#save({ ...this.#record, ...joined, start: joins ? "join" : start });
@@ -353,37 +365,18 @@ export class Formation {
     this.#context.onMembers();
   }
 
-  #recordOf({ client, id, name, peer, witness }: MemberEntry): MemberRecord {
-    return this.#withKnownClient({ name, serverId: id, peer, client, witness });
-  }
-
-  /** Replaces the listed client address with the address that the member itself advertised, if that is known. */
-  #withKnownClient(member: MemberRecord): MemberRecord {
-    const known = member.serverId === null ? null : this.member(member.serverId);
-    return known?.client === null || known === null ? member : { ...member, client: known.client };
-  }
-
   #remember(peer: PeerIdentity): void {
-    const { members } = this.#record;
-    const known = members.find((member) => member.name === peer.name);
-    if (known === undefined || (known.serverId === peer.serverId && known.client === peer.advertiseClient))
-      return;
-    // Once the cluster has formed, server ids come only from the log.
-    if (this.formed && known.serverId !== peer.serverId) return;
-    this.#save({
-      ...this.#record,
-      members: members.map((member) =>
-        member === known ? { ...member, serverId: peer.serverId, client: peer.advertiseClient } : member,
-      ),
-    });
+    const members = withPeer(this.#record, peer);
+    if (members === null) return;
+    this.#save({ ...this.#record, members });
     this.#context.onMembers();
     const isComplete = this.#record.members.every(({ serverId: id }) => id !== null);
     if (this.#founding !== null && !this.formed && isComplete) this.#context.onIdentity();
   }
 
   #formWhenComplete(): void {
-    if (!this.isJoining && this.missing.length === 0 && this.#founding?.hasGivenUp(this.#record) !== true)
-      this.#form();
+    if (this.formed || this.isJoining || !this.callers.isQuiet) return;
+    if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.#record) !== true) this.#form();
   }
 
   #form(): void {

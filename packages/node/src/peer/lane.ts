@@ -34,7 +34,7 @@ export interface LaneOptions {
   readonly frameBytesMax: number;
   /** Null if TLS is off. */
   readonly certificates: LiveCertificates | null;
-  readonly logger: Logger;
+  readonly logger: Pick<Logger, "warn">;
   readonly identity: () => PeerIdentity;
   /** Checks the peer's welcome. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => string | null;

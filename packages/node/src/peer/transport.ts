@@ -28,6 +28,10 @@ import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
 import type { AcceptorOptions } from "./acceptor.js";
+import { clusterIn } from "./check-peer.js";
+import { foreignWarning } from "./foreign-members.js";
+import type { ForeignMember } from "./foreign-members.js";
+import { ListedStrangers } from "./listed-strangers.js";
 import { ForwardLane } from "./forward-lane.js";
 import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
@@ -79,6 +83,7 @@ export class PeerTransport {
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
+  readonly #strangers: ListedStrangers;
   #sentWatermark: LogFloor | null = null;
   #sentAtMs = 0;
   #closed = false;
@@ -96,6 +101,7 @@ export class PeerTransport {
       onNotSaved: ({ message }) =>
         logger.debug({ error: message }, `floors.json was not written: ${message}`),
     });
+    this.#strangers = new ListedStrangers(this.#greeting, (...refusal) => this.#refusedBy(...refusal));
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.#certificates,
@@ -158,6 +164,8 @@ export class PeerTransport {
     }
     for (const member of wanted.values()) this.#link(member);
     if (!formation.formed) return;
+    const { initialCluster } = this.#options.options;
+    this.#strangers.greet(initialCluster.filter(({ name }) => name !== record.name && !wanted.has(name)));
     for (const member of wanted.values()) {
       const elsewhere = formation.elsewhere(member);
       for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
@@ -204,6 +212,17 @@ export class PeerTransport {
     return member !== null && this.#links.get(member.name)?.lanes.control.up === true;
   }
 
+  /** Returns whether this node and the member have reached each other, both ways, one way or not at all. */
+  linkTo(name: string): "both" | "one" | "none" {
+    const id = this.#options.formation.serverIdOf(name) ?? "";
+    const lanes = this.#links.get(name)?.lanes;
+    const up = (["control", "bulk"] as const).flatMap((lane) => [
+      lanes?.[lane].up,
+      this.#acceptor.has(id, lane),
+    ]);
+    return up.every(Boolean) ? "both" : up.some(Boolean) ? "one" : "none";
+  }
+
   whyUnreachable(name: string): string | null {
     return this.#links.get(name)?.lanes.control.lastError ?? null;
   }
@@ -234,6 +253,8 @@ export class PeerTransport {
    */
   leave(): void {
     this.#closed = true;
+    this.#options.formation.callers.close();
+    this.#strangers.greet([]);
     for (const { forward, lanes } of this.#links.values()) {
       forward.close();
       lanes.control.close();
@@ -256,6 +277,9 @@ export class PeerTransport {
   #meet(peer: PeerIdentity, address: string | null): PeerRefusal | null {
     const { formation, onFailed, options } = this.#options;
     const refusal = formation.meet(peer, address);
+    const { advertisePeer, clusterId, name } = peer;
+    if (refusal === null) formation.foreign.forget(name);
+    else if (clusterId !== null) this.#metForeign({ name, peer: address ?? advertisePeer, clusterId });
     const evidence = refusal === null ? this.#watermarks.meet(peer) : null;
     if (evidence === null) return refusal;
     try {
@@ -267,6 +291,17 @@ export class PeerTransport {
       code: "OLDER_COPY",
       message: `the data directory of ${options.name} is an older copy: ${evidence}`,
     };
+  }
+
+  #refusedBy(name: string, peer: string, message: string): void {
+    const clusterId = clusterIn(message);
+    if (clusterId !== null) this.#metForeign({ name, peer, clusterId });
+  }
+
+  #metForeign(member: ForeignMember): void {
+    const { formation, logger } = this.#options;
+    if (!formation.formed || member.clusterId === formation.record.clusterId) return;
+    if (formation.foreign.met(member)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
   #link(member: MemberRecord): void {
@@ -310,18 +345,26 @@ export class PeerTransport {
     else onFrame(decodePeerFrame(bytes, { from, to: serverId(formation.record.serverId) }));
   }
 
-  #dialling(member: MemberRecord): Dialling {
-    const { options, formation, logger, onRemoved } = this.#options;
+  get #greeting() {
+    const { options } = this.#options;
     return {
-      name: formation.record.name,
-      peerName: member.name,
+      name: options.name,
       frameBytesMax: peerFrameBytesMax(options),
       certificates: this.#certificates,
-      logger,
       identity: () => this.#identity(),
+    };
+  }
+
+  #dialling(member: MemberRecord): Dialling {
+    const { formation, logger, onRemoved } = this.#options;
+    return {
+      ...this.#greeting,
+      peerName: member.name,
+      logger,
       meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
       onRefused: (code, message) => {
         formation.standing.refusedBy(member.name, { code, message });
+        this.#refusedBy(member.name, member.peer, message);
         if (code === "REMOVED") onRemoved();
       },
     };

@@ -1,3 +1,4 @@
+import { afterLoss } from "./check-peer.js";
 import type { Formation } from "./formation.js";
 import type { Refused } from "./standing.js";
 
@@ -11,16 +12,24 @@ export function whyRefused(formation: Formation, { code, message }: Refused): st
 
 /** Returns what a node without a cluster is waiting for, and what an operator can do about it. */
 export function whyNotFormed(formation: Formation): string {
-  const { isJoining, missing, record, standing, wantedClusterId } = formation;
+  const { callers, isJoining, lostCluster, missing, record, standing, wantedClusterId } = formation;
   const refusal = standing.of(record);
   const { members, name } = record;
   if (refusal !== null) return whyRefused(formation, refusal);
   if (formation.formed) return "this node is starting: it has not opened its data yet";
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
+  if (callers.names.length > 0) {
+    const next = isJoining ? "a leader gives it its place" : "they are stopped, and forms no cluster before";
+    return `members of a cluster call this node (${callers.names.join(", ")}), so it waits until ${next}`;
+  }
+  if (lostCluster !== null)
+    return `this node has lost its data, and forms no new cluster: ${afterLoss(lostCluster)}`;
+  if (!isJoining && missing.length === 0)
+    return "the cluster has not formed yet: listening for an existing one";
   if (!isJoining) return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
   const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
   const waiting = `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
   return record.start === "join"
-    ? waiting
+    ? `${waiting}. If all members have lost their data, restore a backup with \`raftkv snapshot restore\``
     : `${waiting}. If the cluster that it has met is gone, restart this node`;
 }

@@ -68,6 +68,12 @@ export interface NodeStatus {
   /** True while writes are refused because the disk is full (W12). */
   readonly diskFull: boolean;
   readonly members: readonly StatusMember[];
+  /** The nodes of other clusters that this node lists as members, or that list this node. */
+  readonly foreignMembers?: readonly {
+    readonly name: string;
+    readonly peer: string;
+    readonly clusterId: string;
+  }[];
 }
 
 export interface StatusMember {
@@ -140,6 +146,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     diskFreeBytes: source.space().freeBytes,
     diskFull: !source.space().admits,
     members: formation.members,
+    foreignMembers: formation.foreign.all,
   };
 }
 

@@ -134,6 +134,16 @@ function distance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
+/** Returns the text of a settings file with new values, and with its comments. An undefined value removes its key. */
+export function changedSettings(path: string, changes: Readonly<Record<string, unknown>>): string {
+  const document = yaml().parseDocument(readText("the settings file", path).replace(/^\ufeff/, ""));
+  for (const [key, value] of Object.entries(changes)) {
+    if (value === undefined) document.delete(key);
+    else document.set(key, value);
+  }
+  return document.toString({ lineWidth: 0, defaultStringType: "QUOTE_DOUBLE", defaultKeyType: "PLAIN" });
+}
+
 export function openConfigFile(flag: string | undefined, variable: string | undefined): ConfigFile | null {
   const text = flag ?? variable ?? "";
   if (flag === undefined && text.trim() === "") return null;

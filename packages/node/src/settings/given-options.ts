@@ -32,7 +32,7 @@ export type StartOptions = {
 };
 
 /** `parseNodeOptions` turns these settings into `start` and the certificates, so a node does not read them itself. */
-const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|.+File)$/;
+const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|(?!cluster).+File)$/;
 const OPTION_NAMES = [
   ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
   "start",

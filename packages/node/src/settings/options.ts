@@ -1,7 +1,7 @@
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
 import { openConfigFile } from "./config-file.js";
-import { directoryPath } from "./given-path.js";
+import { directoryPath, filePath } from "./given-path.js";
 import {
   HOST_PORT_ALLOWED,
   formatHostPort,
@@ -41,6 +41,8 @@ export interface NodeOptions extends KnobValues, TlsOptions {
   readonly auto?: boolean;
   /** The only cluster to which this node may belong. It needs `auto`, and keeps the node from forming a cluster. */
   readonly clusterId?: string;
+  /** An absolute path, at which the node notes its cluster. While that file exists, an empty node forms no cluster. */
+  readonly clusterFile?: string;
   readonly listenClient: HostPort;
   readonly listenPeer: HostPort;
   readonly advertiseClient: HostPort;
@@ -324,9 +326,11 @@ export function readNodeOptions(settings: Settings): NodeOptions {
   checkWitness(settings, name, witness, initialCluster);
   if (start === "init") checkOwnEntry(settings, name, addresses.advertisePeer, initialCluster);
   const logLevel = settings.parsed("logLevel", LOG_LEVELS.join(", "), parseLogLevel) ?? "info";
+  const clusterFile = settings.given("clusterFile");
   return {
     name,
     dataDir,
+    ...(clusterFile === null ? {} : { clusterFile: filePath(clusterFile, { env: settings.environment }) }),
     ...formation,
     ...addresses,
     ...tls,

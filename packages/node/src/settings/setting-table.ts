@@ -30,6 +30,9 @@ export const SETTINGS = {
   dataDir: text("the directory for the node's log and data"),
   auto: onOff("form, join or resume the cluster as needed, and replace members that have lost their data"),
   clusterId: text("with --auto: never form a cluster, and join only the one with this id"),
+  clusterFile: text(
+    "a file outside the data directory, in which the node notes its cluster; while it exists, an empty node forms none",
+  ),
   init: onOff("create a new cluster if the data directory is empty"),
   join: onOff("join an existing cluster if the data directory is empty"),
   initialCluster: text(

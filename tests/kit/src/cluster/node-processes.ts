@@ -1,5 +1,6 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { environmentNameOf, freePorts } from "@raftkv/node";
+import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal";
 import type { NodeStatus } from "@raftkv/node";
 import { atExit } from "../at-exit.js";
 import { httpGet } from "../http.js";
@@ -115,7 +116,14 @@ export class NodeProcesses extends Cluster {
     );
     const started = new NodeProcess(
       [executable, ...this.#arguments(name, executable)],
-      { ...process.env, RAFTKV_LOG_LEVEL: "warn", ...Object.fromEntries(settings), ...env, ...envOf?.(name) },
+      {
+        ...process.env,
+        RAFTKV_LOG_LEVEL: "warn",
+        [NEW_CLUSTER_VARIABLE]: "1",
+        ...Object.fromEntries(settings),
+        ...env,
+        ...envOf?.(name),
+      },
       logOf?.(name) ?? null,
     );
     this.#processes.set(name, started);

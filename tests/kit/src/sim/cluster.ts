@@ -15,6 +15,8 @@ import type { World } from "./system/world.js";
 export const CLIENT_PORT = 7401;
 export const PEER_PORT = 7501;
 export const DATA_DIR = "/data";
+/** A `clusterFile` at this path outlives `wipe`. */
+export const CLUSTER_FILE = "/cluster.json";
 /** The simulated network has no TLS. */
 const DEFAULTS = { insecure: true, authWithoutPeerTls: true, walSegmentBytes: "64KiB", passwordCost: 1 };
 
@@ -24,6 +26,8 @@ export interface SimulatedClusterOptions {
   /** The last members are the witnesses. */
   readonly witnesses?: number;
   readonly settings?: RawNodeOptions;
+  /** Whether the cluster begins as its first member, and grows to the others. It then has no witnesses. */
+  readonly hasGrown?: boolean;
   /** Parts that only the named members get, such as `{ n2: { logFormat: 6 } }`. */
   readonly partsOf?: Readonly<Record<string, NodeParts>>;
 }
@@ -170,10 +174,46 @@ export class SimulatedCluster {
     await until(`${name} has stopped`, () => !process.isAlive);
   }
 
-  /** Kills a node and gives its machine an empty disk. */
+  /** Kills a node and gives its machine an empty disk, which has only the `CLUSTER_FILE`. */
   wipe(name: string): void {
     this.kill(name);
-    this.machine(name).disk = new Disk(this.world);
+    const machine = this.machine(name);
+    const kept = machine.disk.find(CLUSTER_FILE);
+    machine.disk = new Disk(this.world);
+    if (kept === undefined) return;
+    machine.disk.link(kept, CLUSTER_FILE);
+    machine.disk.root.sync(machine.disk.root.version);
+  }
+
+  /**
+   * Starts the first member alone, and adds the others one by one. Each lists only those before it, as with `raftkv
+   * setup member`. Returns the leader's status once all vote.
+   */
+  async grow(): Promise<NodeStatus> {
+    const { names } = this;
+    for (const [at, name] of names.entries()) {
+      const initialCluster = names.slice(0, Math.max(1, at)).map((one) => `${one}=${this.peer(one)}`);
+      const joins = at > 0 && this.#common.auto !== true;
+      this.configure(name, {
+        initialCluster: initialCluster.join(),
+        ...(joins ? { init: false, join: true } : {}),
+      });
+      this.launch(name);
+      await until(`${name} votes`, async () => {
+        const client = await this.product.client.connect({
+          endpoints: this.endpoints.slice(0, at + 1),
+          sessions: false,
+        });
+        try {
+          const member = (await client.members.list()).find((one) => one.name === name);
+          if (member === undefined) await client.members.add(name, { peer: this.peer(name) });
+          return member?.role === "voter";
+        } finally {
+          await client.close();
+        }
+      });
+    }
+    return this.settled();
   }
 
   /** Cuts one lane, or all lanes, in one direction. "driver" names the clients. Returns a function that ends the cut. */

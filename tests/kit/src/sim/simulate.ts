@@ -48,7 +48,7 @@ async function runSeed(
   const cluster = new SimulatedCluster(world, product, options);
   world.at(TEST_MS_MAX, () => world.fail(new Error("the test has not ended after an hour of virtual time")));
   try {
-    await world.run(cluster.driver, async () => test(cluster, await form(cluster)));
+    await world.run(cluster.driver, async () => test(cluster, await form(cluster, options)));
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     const story = world.lines.slice(-LINES_SHOWN).map(formatLine).join("\n");
@@ -60,9 +60,9 @@ async function runSeed(
 }
 
 /** Starts the nodes, and waits until a member with data leads and the log has the newest format that all members know. */
-async function form(cluster: SimulatedCluster): Promise<NodeStatus> {
+async function form(cluster: SimulatedCluster, { hasGrown }: SimulatedClusterOptions): Promise<NodeStatus> {
   const format = Math.min(...cluster.names.map((name) => cluster.partsOf.get(name)?.logFormat ?? LOG_FORMAT));
-  await cluster.start();
+  await (hasGrown === true ? cluster.grow() : cluster.start());
   await until(`the log has format ${format}`, async () => (await cluster.leader()).logFormat === format);
   return cluster.settled();
 }

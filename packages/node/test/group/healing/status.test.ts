@@ -15,7 +15,7 @@ describe("the status of a node whose hash finds the damage (S12)", () => {
     };
     const source = {
       options: {},
-      formation: { record: { members: [] }, members: [] },
+      formation: { record: { members: [] }, members: [], foreign: { all: [] } },
       serving: () => ({ group, store }),
       failure: () => null,
       space: () => ({}),

@@ -125,7 +125,7 @@ export async function leases(client: Client, prefix: string): Promise<Workload> 
 /** Adds jobs to a queue on which the workers of both builds compete. Each job's write must happen once. */
 export function jobs(client: Client, producer: string): Workload {
   const queue = client.queue("mixed");
-  const worker = queue.work(({ data }, tx) => void tx.increment(`worked/${String(data)}`), {
+  const worker = queue.work(({ data }, tx) => tx.increment(`worked/${String(data)}`), {
     concurrency: 2,
     onError: () => undefined,
   });

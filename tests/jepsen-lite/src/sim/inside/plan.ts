@@ -1,6 +1,7 @@
 // Draws everything about a run that is fixed before it starts. Each seed leaves out many workloads and faults, so that
 // the remaining ones meet each other often (swarm testing).
 import type { Random } from "@raftkv/kit";
+import { CLUSTER_FILE } from "@raftkv/kit/sim";
 import type { Machine, SimulatedClusterOptions, World } from "@raftkv/kit/sim";
 import type { Overrides } from "../outcome.js";
 import { FAULTS } from "./faults/all.js";
@@ -12,6 +13,7 @@ import type { Workload } from "./workloads/workload.js";
 
 const KIB = 1024;
 const AUTO_SHARE = 0.3;
+const GROWN_SHARE = 0.25;
 /** The checkers of leases and of ages allow for a drift of one percent. */
 const DRIFT_MAX = 0.004;
 /** These workloads do not depend on old revisions, so the leader may compact the history under them. */
@@ -72,9 +74,12 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const isAuto = random.chance(AUTO_SHARE);
   if (isAuto) Object.assign(settings, { auto: true, replaceAfterMs: random.pick([100, 1_000, 3_000]) });
   if (isAuto && random.chance(0.7)) faults.push(random.pick([wipe, wipe, logDamage]));
+  const hasGrown = random.chance(GROWN_SHARE);
+  // The first member lists only itself, so only this file keeps it from beginning anew while it is cut off (R33).
+  if (hasGrown) Object.assign(settings, { clusterFile: CLUSTER_FILE });
   return {
     isAuto,
-    cluster: { nodes, witnesses: random.chance(0.15) ? 1 : 0, settings },
+    cluster: { nodes, witnesses: !hasGrown && random.chance(0.2) ? 1 : 0, hasGrown, settings },
     electionTimeoutMs,
     workloads,
     pauseMs: random.pick([100, 300, 1_000]),

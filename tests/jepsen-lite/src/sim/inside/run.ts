@@ -93,7 +93,7 @@ async function play(
   judged: Record<string, boolean>,
 ): Promise<void> {
   const { cluster, load, random } = stage;
-  await cluster.start();
+  await (plan.cluster.hasGrown ? cluster.grow() : cluster.start());
   const client = await load.client();
   for (const workload of plan.workloads) await workload.start({ ...stage, random: random.fork() });
 
@@ -170,5 +170,5 @@ function describe({ cluster, faults, isAuto, workloads }: Plan): string {
   const names = (list: readonly { readonly name: string }[]): string =>
     list.map(({ name }) => name).join(",") || "none";
   const witness = cluster.witnesses > 0 ? " with a witness" : "";
-  return `${cluster.nodes} nodes${witness}${isAuto ? ", --auto" : ""}; workloads ${names(workloads)}; faults ${names(faults)}`;
+  return `${cluster.nodes} nodes${cluster.hasGrown ? ", grown from one" : witness}${isAuto ? ", --auto" : ""}; workloads ${names(workloads)}; faults ${names(faults)}`;
 }

@@ -4,6 +4,7 @@ import type { Mutant } from "@raftkv/kit";
 
 const FORMING = ["packages/node/test/peer/auto-forming.sim.test.ts"];
 const REPLACEMENT = ["packages/node/test/group/members/replacement.sim.test.ts"];
+const WHICH_CLUSTER = ["packages/node/test/peer/which-cluster.sim.test.ts"];
 
 export const AUTO_MUTANTS: readonly Mutant[] = [
   {
@@ -36,6 +37,37 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     original: "return refusedAtMs > sinceMs && this.#welcomedAtMs <= sinceMs;",
     replacement: "return false;",
     tests: FORMING,
+  },
+  {
+    rule: "R33",
+    says: "a node that lists only itself forms a cluster without listening",
+    file: "node/src/peer/formation.ts",
+    original: "if (listensFirst) this.callers.listen();",
+    replacement: "",
+    tests: WHICH_CLUSTER,
+  },
+  {
+    rule: "R33",
+    says: "founders with --init form a cluster while members call them",
+    file: "node/src/peer/formation.ts",
+    original: "this.callers.called(peer);",
+    replacement: "",
+    tests: WHICH_CLUSTER,
+  },
+  {
+    rule: "R33",
+    says: "an empty node ignores its --cluster-file",
+    file: "node/src/peer/formation.ts",
+    original: "this.#hadCluster = hasHadCluster(options);",
+    replacement: "this.#hadCluster = false;",
+  },
+  {
+    rule: "R33",
+    says: "a node with a --cluster-file helps others to form a cluster",
+    file: "node/src/peer/check-peer.ts",
+    original: "if (lostCluster !== null && peer.clusterId === null)",
+    replacement: "if (lostCluster === peer.name)",
+    tests: WHICH_CLUSTER,
   },
   {
     rule: "R30",

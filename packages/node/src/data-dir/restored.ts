@@ -1,0 +1,33 @@
+// These checks compare a restored directory, before its cluster has formed, with the settings that are to start it.
+import { existsSync } from "node:fs";
+import type { NodeOptions } from "../settings/options.js";
+import { ConfigurationError } from "../settings/settings.js";
+import { clusterIdOf, readRecord, recordPath } from "./identity.js";
+import type { NodeRecord } from "./identity.js";
+
+function justRestored(dataDir: string): NodeRecord | null {
+  const record = existsSync(recordPath(dataDir)) ? readRecord(dataDir) : null;
+  return record !== null && record.restored !== null && record.clusterId === null ? record : null;
+}
+
+/** @throws {ConfigurationError} if `--cluster-id` would make the restored node wait for ever. */
+export function demandRestorable({ clusterId, dataDir }: NodeOptions): void {
+  const record = justRestored(dataDir);
+  if (record === null || clusterId === undefined || clusterId === clusterIdOf(record)) return;
+  throw new ConfigurationError(
+    "--cluster-id",
+    clusterId,
+    `left out: ${dataDir} was restored from a backup, and begins a cluster with a new id. --join protects as well, and needs no id`,
+  );
+}
+
+/** Returns a warning if the restore was told of other members than the settings list. */
+export function remarksOnRestored({ dataDir, initialCluster }: NodeOptions): string[] {
+  const members = justRestored(dataDir)?.members.map(({ name }) => name) ?? null;
+  const omitted = initialCluster.map(({ name }) => name).filter((name) => members?.includes(name) === false);
+  if (members === null || omitted.length === 0) return [];
+  return [
+    `${dataDir} was restored for a cluster of ${members.join(", ")}, without ${omitted.join(", ")} of --initial-cluster. ` +
+      "If those are members too, restore all nodes with the whole list",
+  ];
+}

@@ -1,0 +1,26 @@
+import type { Frontend } from "./frontend.js";
+import type { Group } from "./group/group.js";
+import { leave } from "./group/leave.js";
+import type { PeerTransport } from "./peer/transport.js";
+
+interface Stopping {
+  readonly frontend: Frontend;
+  readonly transport: PeerTransport;
+  readonly electionTimeoutMs: number;
+  readonly hasFailed: () => boolean;
+}
+
+/** Finishes the clients' calls and gives up the leadership, so that a planned stop fails no write. */
+export async function handOver(group: Group, { frontend, ...stopping }: Stopping): Promise<void> {
+  const { hasFailed, transport } = stopping;
+  const takeNoMore = (): void => frontend.admission.close();
+  const { address } = frontend;
+  await address.drain(() => !hasFailed());
+  await leave(group, { ...stopping, takeNoMore });
+  // Drain again, because the JSON gateway may have received calls over new connections during `leave`.
+  address.stopListening();
+  await address.drain(() => !hasFailed());
+  takeNoMore();
+  transport.sendWatermark();
+  await frontend.forwarding.drain();
+}

@@ -1,0 +1,51 @@
+import type { Formation } from "../peer/formation.js";
+import type { PeerTransport } from "../peer/transport.js";
+import type { Service } from "../service/service.js";
+
+export interface ReachedSource {
+  readonly formation: Formation;
+  readonly linkTo: PeerTransport["linkTo"];
+  readonly service: () => Service;
+}
+
+/**
+ * Decides whether all live voters and this member have reached each other, so that the next one may be stopped. A stale
+ * DNS cache can keep two followers apart while both follow the leader, and they could then not elect its successor.
+ */
+export class Reached {
+  readonly #source: ReachedSource;
+  /** The answer stays, so that another member's restart does not make this one unready. */
+  #hasPassed = false;
+  #asking: Promise<string | null> | null = null;
+
+  constructor(source: ReachedSource) {
+    this.#source = source;
+  }
+
+  /** Returns null once the voters have reached this member. Concurrent callers share one question to the leader. */
+  async whyNot(): Promise<string | null> {
+    if (this.#hasPassed) return null;
+    const reason = await (this.#asking ??= this.#ask().finally(() => (this.#asking = null)));
+    this.#hasPassed ||= reason === null;
+    return reason;
+  }
+
+  async #ask(): Promise<string | null> {
+    const { formation, linkTo, service } = this.#source;
+    const isApart = (name: string): boolean => name !== formation.record.name && linkTo(name) !== "both";
+    if (!formation.members.some(({ name }) => isApart(name))) return null;
+    // Only the leader can tell a voter that is down from one that has no connection to this member.
+    const reports = (await service().vitals(0)).flatMap((one) =>
+      one.state === "answered" ? [one.vitals] : [],
+    );
+    const members = reports.find(({ status }) => status.role === "leader")?.members;
+    if (members === undefined) return "the leader has not said which voters are alive";
+    const apart = members
+      .filter(
+        ({ alive, name, role }) =>
+          role === "voter" && isApart(name) && (alive === true || linkTo(name) === "one"),
+      )
+      .map(({ name }) => name);
+    return apart.length === 0 ? null : `this member and ${apart.join(", ")} have not reached each other yet`;
+  }
+}

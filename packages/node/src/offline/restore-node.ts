@@ -1,0 +1,125 @@
+// A restore into a node's own data directory, which leaves the node ready to start with its usual settings.
+import { existsSync, lchownSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { nodeFileSystem } from "raft-ts";
+import { readClusterFile } from "../data-dir/cluster-file.js";
+import { syncDirectory } from "../data-dir/durable-file.js";
+import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
+import type { NodeRecord } from "../data-dir/identity.js";
+import { demandMounted } from "../data-dir/mount-marker.js";
+import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
+import { demandWritable } from "../data-dir/writable-directory.js";
+import { formatHostPort } from "../settings/host-port.js";
+import { MEMBERS_ALLOWED } from "../settings/options.js";
+import type { InitialMember, NodeOptions } from "../settings/options.js";
+import { ConfigurationError } from "../settings/settings.js";
+import { restoreSnapshot } from "./restore.js";
+import type { RestoreOptions, Restored } from "./restore.js";
+
+/** The identity comes first, because the old server must never start with a part of its log (R25). */
+const OWN_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json"];
+
+export interface RestoredNode extends Restored {
+  /** The directory that holds the node's earlier data, or null if it had none. */
+  readonly aside: string | null;
+  /** The id of the cluster to which the node last belonged, or null if that is unknown. */
+  readonly formerCluster: string | null;
+}
+
+/**
+ * Returns the members that the node last knew, and otherwise those of its settings, which may date from the founding.
+ * @throws {ConfigurationError} if neither names any.
+ */
+export function membersToRestore(options: NodeOptions): readonly InitialMember[] {
+  const { advertisePeer, initialCluster, name } = options;
+  const known = readClusterFile(options)?.members ?? [];
+  // A node that has been given another address is being restored into other surroundings.
+  const isItself = (member: InitialMember): boolean =>
+    member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
+  if (known.some(isItself)) return known;
+  if (initialCluster.length > 0) return initialCluster;
+  throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
+}
+
+/**
+ * Restores a stopped node in place. Its earlier data is set aside, and only after the snapshot has proved sound.
+ * @throws {WalLockedError} if the node is running, and the errors of `restoreSnapshot`.
+ */
+export async function restoreNode(
+  options: NodeOptions,
+  restore: Omit<RestoreOptions, "targets">,
+): Promise<RestoredNode> {
+  const { dataDir, name } = options;
+  demandMounted(dataDir);
+  const existing = demandWritable(dataDir);
+  const old = recordIn(dataDir);
+  if (old !== null && old.name !== name)
+    throw new ConfigurationError("--name", name, `"${old.name}", whose data ${dataDir} holds`);
+  const made = createDirectory(join(dataDir, "wal"));
+  const staging = join(dataDir, "restoring");
+  try {
+    const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
+    try {
+      rmSync(staging, { recursive: true, force: true });
+      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
+      const aside = setAside(dataDir, old);
+      moveContents(join(staging, "groups"), join(dataDir, "groups"), "");
+      renameSync(recordPath(staging), recordPath(dataDir));
+      syncDirectory(dataDir);
+      return {
+        ...restored,
+        aside,
+        formerCluster: readClusterFile(options)?.clusterId ?? old?.clusterId ?? null,
+      };
+    } finally {
+      rmSync(staging, { recursive: true, force: true });
+      await lock.release();
+    }
+  } finally {
+    giveToOwner(existing, dataDir, made);
+  }
+}
+
+/** A damaged record is no obstacle, since damage is a reason to restore. */
+function recordIn(dataDir: string): NodeRecord | null {
+  try {
+    return openRecordOf(dataDir);
+  } catch {
+    return null;
+  }
+}
+
+/** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
+function setAside(dataDir: string, old: NodeRecord | null): string | null {
+  const name = `${BEFORE_RESTORE}${new Date().toISOString().replaceAll(":", "")}`;
+  const aside = join(dataDir, name);
+  const hasData = old === null ? existsSync(join(dataDir, "groups")) : old.clusterId !== null;
+  createDirectory(aside);
+  for (const file of OWN_FILES)
+    if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
+  syncDirectory(aside);
+  syncDirectory(dataDir);
+  for (const part of ["wal", "groups"]) moveContents(join(dataDir, part), join(aside, part), name);
+  if (hasData) return aside;
+  rmSync(aside, { recursive: true });
+  return null;
+}
+
+/** Root usually restores for a service that runs as the owner of the data directory, or of the directory above it. */
+function giveToOwner(existing: string, dataDir: string, made: string | null): void {
+  if (process.getuid?.() !== 0) return;
+  const places = existing === dataDir ? [dataDir, dirname(dataDir)] : [existing];
+  const owner = places.map((path) => statSync(path)).find(({ uid }) => uid !== 0);
+  if (owner === undefined) return;
+  const give = (path: string): void => {
+    lchownSync(path, owner.uid, owner.gid);
+    for (const entry of readdirSync(path, { withFileTypes: true })) {
+      if (entry.isDirectory()) give(join(path, entry.name));
+      else lchownSync(join(path, entry.name), owner.uid, owner.gid);
+    }
+  };
+  if (made !== null && existing !== dataDir) return give(made);
+  lchownSync(dataDir, owner.uid, owner.gid);
+  if (existsSync(recordPath(dataDir))) lchownSync(recordPath(dataDir), owner.uid, owner.gid);
+  for (const part of ["wal", "groups"]) if (existsSync(join(dataDir, part))) give(join(dataDir, part));
+}

@@ -1,0 +1,155 @@
+import { until } from "@raftkv/kit";
+import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { AMPLE_MS, AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
+
+const GROWN = { hasGrown: true, settings: AUTO };
+const WITH_FILE = { hasGrown: true, settings: { ...AUTO, clusterFile: CLUSTER_FILE } };
+
+async function clusterIds(cluster: SimulatedCluster): Promise<(string | null)[]> {
+  return (await cluster.statuses()).map(({ clusterId }) => clusterId);
+}
+
+function listOf(cluster: SimulatedCluster, ...names: string[]): string {
+  return names.map((name) => `${name}=${cluster.peer(name)}`).join();
+}
+
+async function foreignTo(cluster: SimulatedCluster, name: string): Promise<string> {
+  return ((await cluster.status(name)).foreignMembers ?? []).map((member) => member.name).join();
+}
+
+describe("an empty node of a cluster that has grown (R33)", () => {
+  for (const downMs of [0, 30_000]) {
+    it(`is replaced after ${downMs} ms, although it lists only itself`, () =>
+      simulate(GROWN, async (cluster, { clusterId }) => {
+        await (await cluster.connect()).put("k", "v");
+        cluster.wipe("n1");
+        await pause(downMs);
+        cluster.launch("n1");
+        await allVote(cluster);
+        expect(await clusterIds(cluster)).to.deep.equal([clusterId, clusterId, clusterId]);
+        expect(await cluster.settled()).to.include({ keys: 1 });
+      }));
+  }
+
+  it("waits with --init while the other members call, and forms a cluster once they are stopped", () =>
+    simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
+      const founders = ["n1", "n2", "n3"];
+      const initialCluster = listOf(cluster, ...founders);
+      for (const name of founders) cluster.configure(name, { init: true, join: false, initialCluster });
+      // Each founder has been called before the last one answers.
+      for (const name of founders) cluster.wipe(name);
+      const cuts = founders.flatMap((from) => founders.map((to) => cluster.cut(from, to)));
+      for (const name of founders) cluster.launch(name);
+      await pause(AMPLE_MS);
+      for (const heal of cuts) heal();
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, null, null, clusterId]);
+      cluster.kill("n4");
+      await until("the founders have a leader", () => cluster.leader(), SLOWLY);
+    }));
+
+  it("forms no cluster with --cluster-file while it is cut off, and is replaced afterwards", () =>
+    simulate(WITH_FILE, async (cluster, { clusterId }) => {
+      const cuts = [cluster.cut("n2", "n1"), cluster.cut("n3", "n1")];
+      restartEmpty(cluster, "n1");
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, clusterId, clusterId]);
+      expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*lost its data.*snapshot restore/);
+      for (const heal of cuts) heal();
+      await allVote(cluster);
+      expect(await clusterIds(cluster)).to.deep.equal([clusterId, clusterId, clusterId]);
+    }));
+
+  it("helps no founder that lacks the file when all are wiped, until its own file is deleted", () =>
+    simulate({ settings: WITH_FILE.settings }, async (cluster, { clusterId }) => {
+      for (const name of ["n1", "n3"]) cluster.configure(name, { clusterFile: undefined });
+      restartEmpty(cluster, ...cluster.names);
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, null, null]);
+      for (const name of cluster.names)
+        expect(await probe(cluster, name, "/ready"), name).to.match(/^503 .*delete \/cluster.json/);
+      cluster.kill("n2");
+      cluster.machine("n2").disk.remove(CLUSTER_FILE);
+      expect(await cluster.start("n2")).to.not.include({ clusterId });
+    }));
+});
+
+describe("a listed member of another cluster (R33)", () => {
+  it("is reported by every node in its log, its probe and its status, until it is stopped", () =>
+    simulate({ settings: AUTO }, async (cluster) => {
+      const { names } = cluster;
+      for (const name of names) cluster.wipe(name);
+      for (const name of names) cluster.configure(name, { initialCluster: listOf(cluster, name) });
+      for (const name of names) cluster.launch(name);
+      await allVote(cluster);
+      // The third node lists nobody, and learns of the others only from their calls.
+      for (const name of ["n1", "n2"]) {
+        await cluster.stop(name);
+        cluster.configure(name, { initialCluster: listOf(cluster, ...names) });
+        cluster.launch(name);
+      }
+      await pause(3 * AMPLE_MS);
+      for (const name of names) {
+        expect(await foreignTo(cluster, name), name).to.equal(cluster.others(name).join());
+        expect(await probe(cluster, name, "/health"), name).to.match(/^200 .*"warning":".*another cluster/);
+        const lines = cluster.world.lines.filter(
+          ({ source, text }) => source === name && /^error.*another cluster/.test(text),
+        );
+        expect(lines, name).to.have.length.within(2, 3);
+      }
+      cluster.kill("n2");
+      await until("n2 is forgotten", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
+    }));
+
+  it("may be a removed member that begins anew, which the greetings do not hinder", () =>
+    simulate({ settings: AUTO }, async (cluster) => {
+      await (await cluster.connect()).members.remove("n3");
+      await pause(AMPLE_MS);
+      expect(await foreignTo(cluster, "n1")).to.equal("");
+      // The node waits for n4 through several greetings.
+      cluster.plan("n4", {});
+      for (const name of ["n3", "n4"])
+        cluster.configure(name, { initialCluster: listOf(cluster, "n3", "n4") });
+      restartEmpty(cluster, "n3");
+      await pause(3 * AMPLE_MS);
+      cluster.launch("n4");
+      await allVote(cluster);
+      await until("n1 reports n3", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
+    }));
+});
+
+describe("the probe /reached", () => {
+  const passes = (cluster: SimulatedCluster, name: string, path: string) =>
+    until(`${name} passes ${path}`, async () => (await cluster.page(name, path)).status === 200, SLOWLY);
+
+  for (const [title, inward, outward] of [
+    ["cannot dial the member", true, false],
+    ["cannot be dialled", false, true],
+    ["has no connection to the member at all", true, true],
+  ] as const) {
+    it(`fails while a live voter ${title}, and stays passed afterwards`, () =>
+      simulate({ nodes: 5, settings: AUTO }, async (cluster, leader) => {
+        const [, apart = "", down = "", name = ""] = cluster.others(leader.name);
+        cluster.kill(down);
+        await cluster.stop(name);
+        const cuts = [
+          ...(inward ? [cluster.cut(apart, name, "control")] : []),
+          ...(outward ? [cluster.cut(name, apart, "control")] : []),
+        ];
+        if (inward && outward) cuts.push(cluster.cut(apart, name), cluster.cut(name, apart));
+        cluster.launch(name);
+        await passes(cluster, name, "/voting");
+        await pause(AMPLE_MS);
+        expect(await probe(cluster, name, "/reached")).to.match(
+          new RegExp(`^503 .*member and ${apart} have not`),
+        );
+        for (const heal of cuts) heal();
+        await passes(cluster, name, "/reached");
+        cluster.cut(apart, name);
+        await pause(AMPLE_MS);
+        expect(await probe(cluster, name, "/reached")).to.match(/^200 /);
+      }));
+  }
+});
