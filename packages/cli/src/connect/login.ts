@@ -4,6 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { unescapeText } from "../input/arguments.js";
+import { isStandardInput } from "../input/standard-input.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { formatDuration } from "../input/duration.js";
 import { askPassword, readPassword } from "../input/password.js";
@@ -69,7 +70,7 @@ export async function awaitNewPassword(
 /** Checks whether the password comes from a regular file, and so can be reread. A pipe can be read only once. */
 export function hasPasswordFile(argv: LoginArguments, context: Context): boolean {
   const file = passwordFileOf(argv, context);
-  if (file === null || file.text === "-") return false;
+  if (file === null || isStandardInput(file.text)) return false;
   try {
     const isFile = statSync(fileArgument(context, file.setting, file.text)).isFile();
     if (isFile) HAD_FILE.add(argv);
@@ -106,7 +107,7 @@ export function withoutPassword(setting: string, name: string): string {
 /** Returns standard input for the command's data. @throws {CliError} USAGE if the password is also read from it. */
 export function dataInput(argv: LoginArguments, context: Context): Readable {
   const file = passwordFileOf(argv, context);
-  if (file?.text !== "-") return context.input;
+  if (file === null || !isStandardInput(file.text)) return context.input;
   throw usageError(
     `${file.setting} is -, and this command reads its data from standard input: put the password in a file`,
   );

@@ -238,8 +238,15 @@ describe("the commands through one address of a follower, when no advertised add
   it("work through a witness", async () => {
     const { cluster } = await hidden(await freePorts(3), { witnesses: 1 });
     const env = { RAFTKV_ENDPOINTS: await forwardTo(cluster, "n3") };
-    for (const line of ["kv put k v", "health", "admin history", "admin hash", "admin resume-expiry"]) {
-      const { code, err } = await run(line, env);
+    for (const line of [
+      "kv put k v",
+      "health",
+      "admin history",
+      "admin hash",
+      "admin resume-expiry",
+      "snapshot save backup",
+    ]) {
+      const { code, err } = await run(line, env, cluster.dir);
       expect(code, `${line}: ${err}`).to.equal(0);
     }
   });

@@ -1,7 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { SnapshotFileParser } from "@raftkv/node";
 import { unescapeText } from "../../input/arguments.js";
-import { splitAddress } from "../../connect/address.js";
+import { requestAlong } from "../../connect/route.js";
+import type { Route } from "../../connect/route.js";
 import { denialOf, probeReason } from "../../cluster/probe.js";
 import type { Context } from "../../context.js";
 import { parseDuration } from "../../input/duration.js";
@@ -10,14 +11,14 @@ import type { ClusterIdArgument } from "../../connect/endpoints.js";
 import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
-import { endpointsOfOneCluster } from "../../output/node-table.js";
+import { endpointsOfOneCluster, readNodeRows } from "../../output/node-table.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { Progress } from "../../output/progress-lines.js";
 import { snapshotTarget } from "../../output/snapshot-target.js";
 import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
 import type { Login, LoginArguments } from "../../connect/login.js";
-import { findTls, requestOver, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
+import { findTls, whyNoAnswer, whyNoTls } from "../../connect/tls.js";
 import type { Tls, TlsArguments } from "../../connect/tls.js";
 
 export interface SaveArguments extends TlsArguments, ClusterIdArgument, LoginArguments {
@@ -78,10 +79,18 @@ async function requestSnapshot(
   const reasons: string[] = [];
   const tls = findTls(argv, context);
   const login = await findLogin(argv, context);
-  for (const { address } of endpoints) {
-    const asked = await ask(address, argv.consistency, timeoutMs, tls, login);
-    if (typeof asked !== "string") return { response: asked, address };
-    reasons.push(`${address}: ${asked}`);
+  const question = { timeoutMs, tls, login };
+  // A witness has no data, but passes the request on to a member that has.
+  async function* routes(): AsyncGenerator<Route> {
+    yield* endpoints;
+    if (!reasons.some((reason) => reason.includes("it is a witness"))) return;
+    for (const { route, status } of await readNodeRows(endpoints, question))
+      if (status?.witness === false) yield route;
+  }
+  for await (const route of routes()) {
+    const asked = await ask(route, argv.consistency, timeoutMs, tls, login);
+    if (typeof asked !== "string") return { response: asked, address: route.address };
+    reasons.push(`${route.member ?? route.address}: ${asked}`);
   }
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
   throw new CliError(
@@ -92,28 +101,24 @@ async function requestSnapshot(
 }
 
 async function ask(
-  address: string,
+  route: Route,
   consistency: string,
   timeoutMs: number,
   tls: Tls | null,
   login: Login | null,
 ): Promise<IncomingMessage | string> {
-  const parts = splitAddress(address);
-  if (parts === null) return "it is not HOST:PORT";
-  const startRequest = await requestOver(tls);
-  return new Promise((done) => {
-    const path = `/v1/snapshot?consistency=${consistency}`;
-    const request = startRequest({ ...parts, path, headers: headersOf(login), agent: false }, (response) => {
-      clearTimeout(timer);
-      done(response.statusCode === 200 ? response : refusal(response));
-    });
-    const timer = setTimeout(() => request.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
-    request.once("error", (error: NodeJS.ErrnoException) => {
-      clearTimeout(timer);
-      done(whyNoAnswer(error, tls));
-    });
-    request.end();
-  });
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), timeoutMs);
+  const page = { path: `/v1/snapshot?consistency=${consistency}`, headers: headersOf(login) };
+  try {
+    const response = await requestAlong(route, tls, { ...page, signal: late.signal });
+    return response.statusCode === 200 ? response : refusal(response);
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    return late.signal.aborted ? `no answer within ${timeoutMs} ms` : whyNoAnswer(error as Error, tls);
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 /**
