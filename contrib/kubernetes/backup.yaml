@@ -70,7 +70,7 @@ spec:
                   valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
                 - { name: RAFTKV_ENDPOINTS, value: "raftkv.$(NAMESPACE).svc:7401" }
                 - { name: RAFTKV_CLIENT_DIR, value: /etc/raftkv }
-              # With RAFTKV_CLUSTER_ID, the snapshots of another cluster cannot displace the real ones.
+              # The command obeys a RAFTKV_CLUSTER_ID in the members' ConfigMap.
               envFrom:
                 - configMapRef: { name: raftkv, optional: true }
               resources:

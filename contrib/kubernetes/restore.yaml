@@ -33,6 +33,7 @@ spec:
               cd /var/lib/raftkv
               rm -rf restoring
               raftkv snapshot restore "/backups/@SNAPSHOT@" --control --name @MEMBER@ --data-dir restoring \
+                --bump-revision 100000000000 \
                 --initial-cluster "raftkv-0=raftkv-0.$DOMAIN:7501,raftkv-1=raftkv-1.$DOMAIN:7501,raftkv-2=raftkv-2.$DOMAIN:7501"
               if [ -e data ]; then mv data "before-restore-$(date -u +%Y-%m-%dT%H%M%SZ)"; fi
               mv restoring data

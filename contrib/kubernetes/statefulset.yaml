@@ -73,7 +73,7 @@ spec:
             # These variables are for the command, as in `kubectl exec raftkv-0 -- raftkv status`.
             - { name: RAFTKV_ENDPOINTS, value: "$(POD).$(DOMAIN):7401" }
             - { name: RAFTKV_CLIENT_DIR, value: /etc/raftkv }
-          # This ConfigMap holds RAFTKV_CLUSTER_ID once the cluster has formed, and any further settings.
+          # This ConfigMap holds RAFTKV_JOIN once the cluster has formed, and any further settings.
           envFrom:
             - configMapRef: { name: raftkv, optional: true }
           ports:
@@ -92,9 +92,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # A pod is ready only while its member votes, so an update or a drain cannot stop the next member too early.
+          # A pod is ready once its member votes and the live voters have reached it, so an update cannot stop the next too early.
           readinessProbe:
-            httpGet: { path: /voting, port: metrics }
+            httpGet: { path: /reached, port: metrics }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 3

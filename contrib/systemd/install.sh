@@ -51,8 +51,8 @@ fi
 
 id raftkv >/dev/null 2>&1 || useradd --system --user-group --home-dir /var/lib/raftkv --shell /usr/sbin/nologin raftkv
 (cd / && runuser -u raftkv -- $raftkv --version >/dev/null) || fail "the user raftkv cannot run $raftkv: install Node.js for all users"
-install --directory --owner=raftkv --group=raftkv --mode=0700 /var/lib/raftkv
 install --directory --mode=0755 /etc/raftkv "$certificates"
+install --directory --owner=raftkv --group=raftkv --mode=0700 /var/lib/raftkv "$certificates/state"
 install --owner=raftkv --group=raftkv --mode=0600 "$folder/key.pem" "$certificates/key.pem"
 install --mode=0644 "$folder/cert.pem" "$certificates/cert.pem"
 [ -e "$certificates/ca.pem" ] || install --mode=0644 "$folder/ca.pem" "$certificates/ca.pem"

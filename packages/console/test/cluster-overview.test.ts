@@ -109,6 +109,12 @@ describe("the diagnosis of a cluster", () => {
     expect(findings.map(({ title }) => title)).to.include("expiry is suspended");
   });
 
+  it("names a listed member of another cluster once, whichever members have met it (R33)", () => {
+    const foreignMembers = [{ name: "n4", peer: "10.0.0.4:7501", clusterId: "other" }];
+    const { findings } = diagnosisOf([up("n1"), up("n2", { foreignMembers }), up("n3", { foreignMembers })]);
+    expect(findings.map(({ title }) => title)).to.deep.equal(["n4 is of another cluster"]);
+  });
+
   it("tells a leader that only this node cannot reach from one that is down", () => {
     const { text } = diagnosisOf([up("n2", { leader: null }), down("n1"), up("n3")]);
     expect(text).to.equal("The cluster is serving, but n1 is cut off from n2.");

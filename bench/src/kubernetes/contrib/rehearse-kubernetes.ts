@@ -85,7 +85,7 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
   const open = (): Promise<Client> =>
     connect({ endpoints: [`${SERVICE_HOST}:${port}`], tls, timeoutMs: CLIENT_TIMEOUT_MS });
   /** Runs the command with a member's own variables, as `kubectl exec` does. */
-  const status = async (): Promise<{ name: string; role: string; serverId: string; clusterId: string }[]> => {
+  const status = async (): Promise<{ name: string; role: string; serverId: string }[]> => {
     const { metadata, spec } = memberTemplate("raftkv-0");
     const container = { ...spec.containers[0], command: ["raftkv"], args: ["status", "--json"] };
     return JSON.parse(
@@ -95,7 +95,7 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
 
   await step("three pods form a cluster, although their names resolve late", async () => {
     await members.start(...members.names);
-    kubelet.configMaps.set("raftkv", { RAFTKV_CLUSTER_ID: (await status())[0]?.clusterId ?? "" });
+    kubelet.configMaps.set("raftkv", { RAFTKV_JOIN: "true" });
   });
   await step("the manual's command turns authentication on", async () => {
     // The backup's pod has root's certificate and a single address, as the operator does.
@@ -143,7 +143,6 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     await client.close();
     await Promise.all(members.names.map((name) => members.stop(name)));
     for (const name of members.names) await kubelet.runJob(restoreJob(name, snapshot).spec.template);
-    kubelet.configMaps.delete("raftkv");
     await members.start(...members.names);
     const restored = await open();
     await writer.verify(restored);

@@ -6,6 +6,7 @@ import { EXIT, exitMeaning } from "../exit-codes.js";
 import { nodeDirectory, nodeLogPath } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { exitReason } from "./last-words.js";
+import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal";
 import { tuning } from "./node-environment.js";
 import type { Environment } from "./node-environment.js";
 
@@ -74,7 +75,7 @@ export function spawnNode(
   const child = spawn(process.execPath, args, {
     detached: true,
     stdio: ["ignore", log, log],
-    env: tuned.env,
+    env: { ...tuned.env, [NEW_CLUSTER_VARIABLE]: "1" },
   });
   closeSync(log);
   let ending: Ending | null = null;

@@ -12,6 +12,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { kindOf, missingDataVoters } from "../input/member-kind.js";
 import { startLine } from "../output/member-start.js";
 import { say, sayJson, sayTable } from "../output/output.js";
+import { keepSetupCurrent } from "../setup/keep-current.js";
 import { findTls } from "../connect/tls.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
@@ -61,6 +62,7 @@ async function change(
   const members = await withClient(context, argv, ask);
   if (argv.json) sayJson(context, members);
   else say(context, words(members));
+  await keepSetupCurrent(context, async () => members);
   return EXIT.done;
 }
 

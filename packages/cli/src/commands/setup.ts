@@ -1,10 +1,14 @@
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import type { Heading } from "../commands.js";
-import { jsonOption, textOption } from "../input/shared-options.js";
+import { CLIENT_DIR } from "../connect/client-folder.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import { clusterOptions, jsonOption, textOption } from "../input/shared-options.js";
 import type { Chosen, Context } from "../context.js";
 import { usageError } from "../errors.js";
 import { EXIT } from "../exit-codes.js";
+import type { ExitCode } from "../exit-codes.js";
 import { unescapeText } from "../input/arguments.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseLongDuration } from "../input/duration.js";
@@ -13,6 +17,7 @@ import { shellWord } from "../output/shell-word.js";
 import { INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
 import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
 import type { Machine } from "../setup/machines.js";
+import { refreshSetup } from "../setup/refresh.js";
 import { addClient, addMember, createSetup, readMembers, renew } from "../setup/setup-directory.js";
 import type { Issued, Target } from "../setup/setup-directory.js";
 
@@ -103,6 +108,26 @@ async function report(context: Context, job: Job, json: boolean, outcome: Outcom
   if (next.length > 0) say(context, ["\nNext, run:", ...next].join("\n  "));
 }
 
+/** Asks the cluster for its members as root, with the directory's own client folder. */
+async function refresh(context: Context, argv: ClusterOptions & { readonly dir: string }): Promise<ExitCode> {
+  const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
+  await readMembers(directory);
+  const asRoot = { ...context, env: { ...context.env, [CLIENT_DIR]: join(directory, "clients", "root") } };
+  const members = await withClient(asRoot, argv, (client, timeoutMs) => client.members.list({ timeoutMs }));
+  const refreshed = await refreshSetup(directory, members);
+  if (refreshed === null) {
+    const names = members.map(({ name }) => name).join(", ");
+    throw usageError(`${directory} has a folder for none of the cluster's members (${names})`, "BAD_INPUT");
+  }
+  const { changed, notes } = refreshed;
+  for (const note of notes) context.err.write(`warning: ${note}\n`);
+  if (argv.json) sayJson(context, { changed });
+  else say(context, changed.map((path) => `updated ${path}`).join("\n") || `${directory} is up to date`);
+  return EXIT.done;
+}
+
+const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
+
 function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
   const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
   const below = relative(context.cwd, directory);
@@ -123,7 +148,7 @@ function setupOptions<T>(parser: Argv<T>, usage: string) {
     .usage(`$0 setup ${usage}`)
     .strict(false)
     .strictOptions()
-    .option("dir", { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" })
+    .option("dir", dirOption)
     .option("valid-for", { ...textOption("the lifetime of the certificates, up to 3650d"), default: "365d" })
     .option("json", jsonOption);
 }
@@ -166,6 +191,22 @@ export function setupCommand(parser: Argv, context: Context, chosen: Chosen, hea
             .example("$0 setup renew", "renew the certificates of all nodes and clients")
             .example("$0 setup renew n1 billing", "renew only these two"),
         (argv) => choose(forRenewal, argv),
+      )
+      .command(
+        "refresh",
+        "update the folders from the running cluster's members",
+        (command) =>
+          clusterOptions(command)
+            .usage("$0 setup refresh")
+            .strict()
+            .option("dir", dirOption)
+            .example(
+              "$0 setup refresh",
+              "after the members were changed without this directory's client folder",
+            ),
+        (argv) => {
+          chosen.action = () => refresh(context, argv);
+        },
       );
   return parser.command(
     heading.usage,

@@ -75,6 +75,10 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
       (command) =>
         command
           .positional("file", fileOption)
+          .option(
+            "config",
+            textOption("restore the stopped node that has this settings file, in its data directory"),
+          )
           .option("dir", textOption("restore a local cluster into this directory", ".raftkv"))
           .option("nodes", textOption("the number of nodes in the local cluster", "3"))
           .option("client-port", textOption("the first client port; 0 picks free ports", "7401"))
@@ -82,7 +86,13 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
           .option("name", textOption("restore only this member, for a cluster on several machines"))
           .option("data-dir", textOption("the member's data directory"))
           .option("initial-cluster", textOption("all members, NAME=HOST:PORT,…, as for node start"))
-          .option("bump-revision", textOption("advance the revision by this amount", "0"))
+          .option(
+            "bump-revision",
+            textOption(
+              "advance the revision by this amount, so that fencing tokens keep rising",
+              "0, or 100000000000 with --config",
+            ),
+          )
           .option("mark-compacted", flagOption("make reads and watches of older revisions fail"))
           .option("hold-expiry", flagOption("pause expiry and stream trimming until admin resume-expiry"))
           .option(
@@ -95,12 +105,16 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
               "theirs. Leases are kept and renewed in full. Client sessions are dropped.",
           )
           .example(
+            "$0 snapshot restore backup.snap --config /etc/raftkv/n1.yaml",
+            "run on n1's machine, and likewise on the others",
+          )
+          .example(
             "$0 snapshot restore backup.snap --dir restored",
             "three local nodes; start them with cluster start --dir restored",
           )
           .example(
             "$0 snapshot restore backup.snap --name n1 --data-dir /var/lib/raftkv --initial-cluster n1=10.0.0.1:7501,n2=10.0.0.2:7501,n3=10.0.0.3:7501",
-            "run on n1's machine, and likewise on the others",
+            "the same, without a settings file",
           ),
       (argv) => {
         chosen.action = () => restore(context, argv);

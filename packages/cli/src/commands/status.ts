@@ -66,6 +66,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     hashComparedIndex: status?.hashComparedIndex ?? null,
     hashAlarm: status?.hashAlarm ?? null,
     clockAlarm: status?.clockAlarm ?? null,
+    foreignMembers: status?.foreignMembers ?? null,
     expiryHeld: status?.expiryHeld ?? null,
     history: status?.history ?? null,
     logFormat: status?.logFormat ?? null,

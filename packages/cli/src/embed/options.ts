@@ -11,6 +11,7 @@ const OPTIONS = ["name", "dataDir", "members", "tls", "logger", "onState", "sett
 const TLS_FILES = ["caFile", "certFile", "keyFile"] as const;
 const LOG_METHODS = ["debug", "info", "warn", "error"] as const;
 const SETTINGS = Object.keys({
+  join: true,
   clusterId: true,
   listenClient: true,
   listenPeer: true,

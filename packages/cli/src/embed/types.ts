@@ -21,6 +21,7 @@ export interface EmbedOptions {
 export type EmbedSettings = Pick<
   RawNodeOptions,
   | KnobName
+  | "join"
   | "clusterId"
   | "listenClient"
   | "listenPeer"

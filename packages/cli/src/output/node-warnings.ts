@@ -1,3 +1,4 @@
+import { foreignWarning } from "@raftkv/node/internal";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. Older nodes lack some of the fields. */
@@ -7,6 +8,7 @@ export function warningsOf(rows: readonly NodeRow[]): string[] {
     status?.healing && `${name} is temporarily not serving: ${status.healing}`,
     status?.hashAlarm && `alarm of ${name}: ${status.hashAlarm}`,
     status?.clockAlarm && `alarm of ${name}: ${status.clockAlarm}`,
+    status?.foreignMembers?.length && `alarm of ${name}: ${foreignWarning(status.foreignMembers)}`,
     status?.diskFull && `alarm of ${name}: its disk is full`,
   ]);
   const isHeld = rows.some(({ status }) => status?.expiryHeld === true);

@@ -43,6 +43,9 @@ auto: true
 initial-cluster:
 ${listed.map((member) => `  - "${peerEntry(member)}"`).join("\n")}
 
+# The node notes its cluster here. If it then loses its data, it waits for that cluster, and forms no empty one.
+cluster-file: \${configDir}/state/cluster.json
+
 # Old versions of keys stay readable for this long.
 history-keep-ms: 1h
 
@@ -85,15 +88,22 @@ export async function clientFolder(
   { authority, lifetimeMs, members }: Issuing,
   user: string,
 ): Promise<Folder> {
-  const endpoints = members
-    .filter(({ witness }) => !witness)
-    .map(({ clientPort, host }) => `https://${addressOf(host, clientPort)}`);
   return {
     ...certificateFiles(authority, await authority.issueForClient(user, lifetimeMs)),
-    [CLIENT_FILES.endpoints]: `${endpoints.join(",")}\n`,
+    [CLIENT_FILES.endpoints]: `${endpointsOf(members).join(",")}\n`,
   };
 }
 
-export function membersFile(members: readonly Machine[]): string {
-  return members.map((member) => `${formatMachine(member)}\n`).join("");
+export function endpointsOf(members: readonly Machine[]): string[] {
+  return members
+    .filter(({ witness }) => !witness)
+    .map(({ clientPort, host }) => `https://${addressOf(host, clientPort)}`);
+}
+
+/** A removed member stays as a comment, so that `member add` can bring it back. */
+export const REMOVED = "# removed: ";
+
+export function membersFile(members: readonly Machine[], removed: readonly Machine[] = []): string {
+  const lines = [...members.map(formatMachine), ...removed.map((member) => REMOVED + formatMachine(member))];
+  return lines.map((line) => `${line}\n`).join("");
 }

@@ -1,20 +1,20 @@
 // The directory that `raftkv setup` keeps: `ca/`, `nodes/NAME/`, `clients/NAME/`, and the member list in `members`.
 import { X509Certificate } from "node:crypto";
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { wholeCertificates } from "@raftkv/node/files";
 import { CLIENT_FILES } from "../connect/client-folder.js";
 import { usageError } from "../errors.js";
 import { readTextFile } from "../input/text-file.js";
 import { Authority } from "./authority.js";
-import { clientFolder, membersFile, nodeFolder } from "./folders.js";
+import { REMOVED, clientFolder, membersFile, nodeFolder } from "./folders.js";
 import { checkName, parseMachines } from "./machines.js";
 import type { Machine } from "./machines.js";
 import { writeAll } from "./write-all.js";
 import type { Folder } from "./write-all.js";
 
 const KINDS = ["nodes", "clients"] as const;
-const MEMBERS = "members";
+export const MEMBERS = "members";
 const CA = { folder: "ca", cert: "ca.pem", key: "ca-key.pem" };
 
 export interface Target {
@@ -53,6 +53,11 @@ export function readMembers(directory: string): Promise<readonly Machine[]> {
       "BAD_INPUT",
     );
   return reading(path, () => parseMachines(readTextFile(path).replaceAll(/#.*/g, "")));
+}
+
+export function readRemoved(directory: string): readonly Machine[] {
+  const lines = readTextFile(join(directory, MEMBERS)).split("\n");
+  return lines.flatMap((line) => (line.startsWith(REMOVED) ? parseMachines(line.slice(REMOVED.length)) : []));
 }
 
 /** OpenSSL's errors are cryptic, so a damaged file is detected before OpenSSL sees it. */
@@ -103,10 +108,16 @@ export async function addMember(
 ): Promise<Issued> {
   const authority = await openAuthority(directory);
   const folder = await nodeFolder({ authority, lifetimeMs, members: others }, machine, extraHosts);
+  const path = join(directory, "nodes", machine.name);
+  const removed = readRemoved(directory);
+  const stillRemoved = removed.filter(({ name }) => name !== machine.name);
+  // A removed member's folder may hold its data, so the folder is kept under a hidden name.
+  if (stillRemoved.length < removed.length && existsSync(path))
+    renameSync(path, join(directory, "nodes", `.${machine.name}.removed-${Date.now()}`));
   writeAll(
     new Map<string, string | Folder>([
-      [join(directory, "nodes", machine.name), folder],
-      [join(directory, MEMBERS), membersFile([...others, machine])],
+      [path, folder],
+      [join(directory, MEMBERS), membersFile([...others, machine], stillRemoved)],
     ]),
   );
   return issued("nodes", machine.name, folder);

@@ -233,6 +233,16 @@ function* ofCluster(members: readonly Member[]): Generator<Finding> {
       differs,
       'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
     );
+  const foreign = new Map(
+    statuses.flatMap(({ foreignMembers = [] }) => foreignMembers).map((one) => [one.name, one]),
+  );
+  for (const { clusterId, name, peer } of foreign.values())
+    yield finding(
+      "warn",
+      `${name} is of another cluster`,
+      `The listed member ${name} at ${peer} belongs to cluster ${clusterId}, so clients may write to both`,
+      'Follow "Two clusters" in docs/troubleshoot.md.',
+    );
   if (leader?.clockAlarm)
     yield finding(
       "warn",

@@ -27,6 +27,7 @@ function forceDescription({
     `kept:  the whole log, including the ${behind} later ${behind === 1 ? "entry" : "entries"}, which may never have been acknowledged`,
     "lost:  any writes that the other members acknowledged beyond this log. This node cannot tell whether there are any.",
     "       If several nodes survived, choose the one with the highest last term, and then the highest last index",
+    "locks: the revisions of lost writes are given out again, so a fencing token can repeat. Stop all holders of locks first",
     "after: a single-node cluster with a new id. Old members can join it only as new members, with empty directories",
   ].join("\n");
 }
@@ -54,7 +55,7 @@ export async function forceCluster(context: Context, argv: ForceArguments): Prom
   if (argv.json) sayJson(context, forced);
   else {
     say(context, `done:  ${forced.name} is cluster ${forced.newClusterId}`);
-    say(context, "next:  if --cluster-id is set, change it to that id; then start the node");
+    say(context, "next:  start the node. If it has --cluster-id, put --join in its place");
   }
   return EXIT.done;
 }

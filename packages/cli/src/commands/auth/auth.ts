@@ -1,5 +1,7 @@
 import type { Auth } from "@raftkv/client";
 import type { Argv } from "yargs";
+import { withClient } from "../../connect/cluster-request.js";
+import { keepSetupCurrent } from "../../setup/keep-current.js";
 import { findLogin } from "../../connect/login.js";
 import type { Chosen, Context } from "../../context.js";
 import { CliError, usageError } from "../../errors.js";
@@ -66,6 +68,10 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
             if (argv.createRoot) await createRoot(auth, options);
             await auth.enable({ ...options, force: argv.force });
           });
+          // This is the first command that a new cluster answers, so its folders must form no other from here on.
+          await keepSetupCurrent(context, () =>
+            withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
+          );
           return tell(argv.json, { enabled: true });
         };
       },

@@ -1,9 +1,7 @@
-import { statSync } from "node:fs";
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
 import { unescapeText } from "../../input/arguments.js";
 import type { Context } from "../../context.js";
-import { fileArgument } from "../../input/directory-argument.js";
-import { CliError, usageError } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { EXIT } from "../../exit-codes.js";
 import type { ExitCode } from "../../exit-codes.js";
 import { withSnapshotFile } from "../../input/snapshot-file.js";
@@ -12,18 +10,6 @@ import { Progress } from "../../output/progress-lines.js";
 
 const MIB = 1024 * 1024;
 const SHOWN_FROM_BYTES = 64 * MIB;
-
-export function snapshotPath(context: Context, shielded: string): string {
-  const file = unescapeText(shielded);
-  const path = fileArgument(context, "FILE", file);
-  try {
-    if (statSync(path).isFile()) return path;
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    throw usageError(code === "ENOENT" ? `there is no file ${file}` : message, "BAD_INPUT");
-  }
-  throw usageError(`${file} is not a regular file`, "BAD_INPUT");
-}
 
 export function fileProgress(context: Context, doing: string): Progress {
   return new Progress(context.err, {

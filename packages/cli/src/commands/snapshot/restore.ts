@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
-import type { InitialMember, Restored } from "@raftkv/node";
+import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
+import { visible } from "@raftkv/node/visible-text";
 import { unescapeText } from "../../input/arguments.js";
 import { splitAddress } from "../../connect/address.js";
 import { DEFAULT_DIRECTORY, nodeDirectory, readCluster, writeCluster } from "../../cluster/directory.js";
@@ -16,10 +17,13 @@ import type { ExitCode } from "../../exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { shellWord } from "../../output/shell-word.js";
-import { asDamageError, fileProgress, snapshotPath } from "./inspect.js";
+import { withSnapshotFile } from "../../input/snapshot-file.js";
+import { asDamageError, fileProgress } from "./inspect.js";
+import { BUMP_REVISION, restoreWithSettings } from "./restore-node.js";
 
 export interface RestoreArguments {
   readonly file: string;
+  readonly config: string | undefined;
   readonly dir: string | undefined;
   readonly nodes: string | undefined;
   readonly clientPort: string | undefined;
@@ -40,35 +44,56 @@ interface Where {
 }
 
 export function restore(context: Context, argv: RestoreArguments): Promise<ExitCode> {
-  const { dataDir, initialCluster, name } = argv;
+  const { config, dataDir, initialCluster, name } = argv;
+  if (config !== undefined) return restoreNode(context, argv, config);
   if (name === undefined && dataDir === undefined && initialCluster === undefined)
     return restoreCluster(context, argv);
   return restoreMember(context, argv);
 }
 
-async function restoreMember(context: Context, argv: RestoreArguments): Promise<ExitCode> {
-  const { clientPort, dataDir, dir, initialCluster, name, nodes, peerPort } = argv;
-  if (name === undefined || dataDir === undefined || initialCluster === undefined)
-    throw usageError("--name, --data-dir and --initial-cluster must be given together to restore one member");
-  const local = Object.entries({
-    "--dir": dir,
-    "--nodes": nodes,
-    "--client-port": clientPort,
-    "--peer-port": peerPort,
-  });
-  const odd = local.find(([, value]) => value !== undefined);
+function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArguments, flag: string): void {
+  const local = { "--dir": dir, "--nodes": nodes, "--client-port": clientPort, "--peer-port": peerPort };
+  const odd = Object.entries(local).find(([, value]) => value !== undefined);
   if (odd !== undefined)
-    throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with --name`);
+    throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with ${flag}`);
+}
+
+async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
+  refuseLocalOptions(argv, "--config");
+  const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
+  const { dataDir, members, name, notes, restored } = await withOptions(context, argv, (options) =>
+    restoreWithSettings(context, config, overrides, options),
+  );
+  const others = members.map((member) => member.name).filter((other) => other !== name);
+  tell(context, argv, restored, dataDir, [
+    `restored ${name} in ${dataDir}`,
+    others.length === 0
+      ? `${name} is its only member. Start it.`
+      : `Do the same for ${others.join(", ")}, with the same file and options. Then start them all.`,
+  ]);
+  for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
+  return EXIT.done;
+}
+
+async function restoreMember(context: Context, argv: RestoreArguments): Promise<ExitCode> {
+  const { dataDir, initialCluster, name } = argv;
+  if (name === undefined || dataDir === undefined || initialCluster === undefined)
+    throw usageError(
+      "--name, --data-dir and --initial-cluster must be given together to restore one member, unless --config names its settings",
+    );
+  refuseLocalOptions(argv, "--name");
   const { MEMBERS_ALLOWED, parseMembers } = await import("@raftkv/node");
   const members = parseMembers(unescapeText(initialCluster));
   if (members === null)
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
   const own = unescapeText(name);
-  const restored = await run(context, argv, { members, targets: [{ name: own, dataDir: path }] });
+  const targets = [{ name: own, dataDir: path }];
+  const restored = await withOptions(context, argv, (options) => run({ ...options, members, targets }));
   tell(context, argv, restored, path, [
     `restored ${own} in ${path}`,
-    "Do the same for each member, with the same file and options. Remove --cluster-id if it is set; then start them all.",
+    `Do the same for each member (${members.map((member) => member.name).join(", ")}), with the same file and options. ` +
+      "Put --join in place of any --cluster-id; then start them all.",
   ]);
   return EXIT.done;
 }
@@ -83,29 +108,29 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   };
   checkWish(wish);
   const directory = directoryArgument(context, "--dir", argv.dir ?? DEFAULT_DIRECTORY);
-  // The snapshot file is checked before any directory is created.
-  snapshotPath(context, argv.file);
-  const made = makeDirectory(directory);
-  try {
-    const restored = await withClusterLock(directory, async () => {
-      requireEmpty(directory, argv.dir);
-      const state = await planCluster(wish);
-      const done = await run(context, argv, whereOf(directory, state));
-      // The cluster file is written last, and marks the nodes as initialized so that none starts empty (R25).
-      const nodes = state.nodes.map((node) => ({ ...node, created: true }));
-      writeCluster(directory, { ...state, nodes });
-      return done;
-    });
-    const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
-    tell(context, argv, restored, directory, [
-      `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
-      `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
-    ]);
-    return EXIT.done;
-  } catch (error) {
-    removeEmpty(made);
-    throw error;
-  }
+  const restored = await withOptions(context, argv, async (options) => {
+    const made = makeDirectory(directory);
+    try {
+      return await withClusterLock(directory, async () => {
+        requireEmpty(directory, argv.dir);
+        const state = await planCluster(wish);
+        const done = await run({ ...options, ...whereOf(directory, state) });
+        // The cluster file is written last, and marks the nodes as initialized so that none starts empty (R25).
+        const nodes = state.nodes.map((node) => ({ ...node, created: true }));
+        writeCluster(directory, { ...state, nodes });
+        return done;
+      });
+    } catch (error) {
+      removeEmpty(made);
+      throw error;
+    }
+  });
+  const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
+  tell(context, argv, restored, directory, [
+    `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
+    `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
+  ]);
+  return EXIT.done;
 }
 
 function requireEmpty(directory: string, asked: string | undefined): void {
@@ -132,37 +157,50 @@ function whereOf(directory: string, state: ClusterState): Where {
   };
 }
 
-async function run(context: Context, argv: RestoreArguments, where: Where): Promise<Restored> {
-  const file = snapshotPath(context, argv.file);
-  const { restoreSnapshot } = await import("@raftkv/node");
-  const progress = fileProgress(context, "restoring");
-  try {
-    return await restoreSnapshot({
-      ...where,
-      file,
-      bumpRevision:
-        argv.bumpRevision === undefined ? 0 : wholeNumber("--bump-revision", argv.bumpRevision, 1),
-      markCompacted: argv.markCompacted,
-      holdExpiry: argv.holdExpiry,
-      control: argv.control,
-      onProgress: (bytes, total) => progress.at(bytes, total),
-    });
-  } catch (error) {
-    throw asDamageError(error);
-  } finally {
-    progress.end();
-  }
+async function run(options: RestoreOptions): Promise<Restored> {
+  return (await import("@raftkv/node")).restoreSnapshot(options);
+}
+
+function bumpOf({ bumpRevision, config }: RestoreArguments): number {
+  if (bumpRevision !== undefined)
+    return wholeNumber("--bump-revision", bumpRevision, config === undefined ? 1 : 0);
+  return config === undefined ? 0 : BUMP_REVISION;
+}
+
+/** Opens the snapshot file, and runs `body` with the options that do not depend on the restore's target. */
+function withOptions<T>(
+  context: Context,
+  argv: RestoreArguments,
+  body: (options: Omit<RestoreOptions, keyof Where>) => Promise<T>,
+): Promise<T> {
+  const { control, holdExpiry, markCompacted } = argv;
+  const options = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
+  return withSnapshotFile(context, argv.file, async (file) => {
+    const progress = fileProgress(context, "restoring");
+    try {
+      return await body({ ...options, file, onProgress: (bytes, total) => progress.at(bytes, total) });
+    } catch (error) {
+      throw asDamageError(error);
+    } finally {
+      progress.end();
+    }
+  });
 }
 
 function tell(
   context: Context,
-  { holdExpiry, json }: RestoreArguments,
+  argv: RestoreArguments,
   restored: Restored,
   directory: string,
   [done = "", next = ""]: readonly string[],
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
+  const { holdExpiry, json } = argv;
+  const tokens =
+    `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
+    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}.`;
   if (json) {
+    if (bumpOf(argv) === 0) context.err.write(`note: ${tokens}\n`);
     sayJson(context, {
       directory,
       fromCluster: about.clusterId,
@@ -180,7 +218,9 @@ function tell(
   // compare it with the output of `snapshot inspect`.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
+  say(context, `The backup was saved at ${about.savedAt}.`);
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
+  if (bumpOf(argv) === 0) say(context, tokens);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, next);
 }

@@ -1,0 +1,77 @@
+import { writeFileSync } from "node:fs";
+import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
+import { parseNodeOptions } from "@raftkv/node/configuration";
+import type { Context } from "../../context.js";
+import { usageError } from "../../errors.js";
+import { unescapeText } from "../../input/arguments.js";
+import { fileArgument } from "../../input/directory-argument.js";
+import { withNodeErrors } from "../../node-errors.js";
+
+/** The default bump exceeds a month of writes at 30,000 a second, and leaves room for 45,000 restores. */
+export const BUMP_REVISION = 100_000_000_000;
+
+type Overrides = Readonly<Record<"name" | "dataDir" | "initialCluster", string | undefined>>;
+
+export interface NodeRestore {
+  readonly restored: Restored;
+  readonly name: string;
+  readonly dataDir: string;
+  readonly members: readonly InitialMember[];
+  readonly notes: readonly string[];
+}
+
+/** Implements `snapshot restore --config`. The flags override the settings, as they do for `node start`. */
+export async function restoreWithSettings(
+  context: Context,
+  config: string,
+  overrides: Overrides,
+  restore: Omit<RestoreOptions, "members" | "targets">,
+): Promise<NodeRestore> {
+  const { membersToRestore, restoreNode } = await import("@raftkv/node/internal");
+  const path = fileArgument(context, "--config", unescapeText(config));
+  const given = Object.entries(overrides).map(([key, text]) => [key, text && unescapeText(text)] as const);
+  const options = await withNodeErrors(async () =>
+    parseNodeOptions({ config: path, ...Object.fromEntries(given) }, context.env),
+  );
+  const { dataDir, initialCluster, name } = options;
+  const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
+  const restored = await restoreNode(options, { ...restore, members }).catch(
+    (error: Error & { code?: string }) => {
+      if (error.code !== "WAL_LOCKED") throw error;
+      error.message = `${name} is running: stop all nodes of the cluster before a restore (${error.message})`;
+      return withNodeErrors(() => Promise.reject(error));
+    },
+  );
+  const { about, aside, formerCluster } = restored;
+  const notes = await withoutClusterId(path);
+  if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
+  if (formerCluster !== null && formerCluster !== about.clusterId) {
+    notes.push(
+      `the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}. If that one came from ` +
+        `a restore too, its fencing tokens are higher: restore again with --bump-revision ${2 * BUMP_REVISION}, or more than last time`,
+    );
+  }
+  const omitted = initialCluster.filter((listed) => !members.some((member) => member.name === listed.name));
+  if (omitted.length > 0) {
+    const names = omitted.map((member) => member.name).join(", ");
+    notes.push(
+      `the settings also list ${names}, which ${name} last did not know as members; --initial-cluster chooses the members`,
+    );
+  }
+  return { restored, name, dataDir, members, notes };
+}
+
+/** The restored cluster has a new id. `join` keeps an empty node from forming a cluster just as well, and needs none. */
+async function withoutClusterId(path: string): Promise<string[]> {
+  const { changedSettings, openConfigFile } = await import("@raftkv/node/internal");
+  if ((openConfigFile(path, undefined)?.given("clusterId") ?? null) === null) return [];
+  try {
+    writeFileSync(path, changedSettings(path, { "cluster-id": undefined, init: undefined, join: true }), {
+      flush: true,
+    });
+  } catch (error) {
+    const todo = `the data is restored, but ${path} still has the old cluster-id: put "join: true" in its place`;
+    throw usageError(`${todo} (${(error as Error).message})`, "BAD_OUTPUT");
+  }
+  return [`${path} has "join: true" in place of the old cluster-id`];
+}

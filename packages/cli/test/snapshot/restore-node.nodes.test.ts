@@ -1,0 +1,124 @@
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { connect } from "@raftkv/client";
+import { temporaryDirectory, until } from "@raftkv/kit";
+import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import { expect } from "chai";
+import { PATIENTLY, raftkv } from "../support/captured.js";
+
+const OLD_ID = "0123456789abcdef0123456789abcdef";
+
+describe("snapshot restore --config", () => {
+  let cwd: string;
+  let endpoint: string;
+  let settings: string;
+  const config = (): string => join(cwd, "n1.yaml");
+  const dataDir = (): string => join(cwd, "lib", "n1");
+  const restore = (...more: string[]) =>
+    raftkv(["snapshot", "restore", "backup.snap", "--config", config(), ...more], { cwd });
+  const check = (...more: string[]) =>
+    raftkv(["node", "start", "--config", config(), "--check", ...more], { cwd });
+
+  /** Runs the node, and returns the ids of twenty leases and a lock's token. */
+  async function serve(first?: () => Promise<unknown>) {
+    const node = await startNode(parseNodeOptions({ config: config() }, {}));
+    await until("the node leads", async () => (await node.status({ hash: false })).role === "leader");
+    const client = await connect({ endpoints: [endpoint], timeoutMs: 60_000 });
+    try {
+      await client.put("k", "v");
+      await first?.();
+      const leases = await Promise.all(Array.from({ length: 20 }, () => client.lease({ ttlSeconds: 600 })));
+      return { ids: leases.map(({ id }) => id), token: await client.withLock("job", ({ token }) => token) };
+    } finally {
+      await client.close();
+      await node.close();
+    }
+  }
+
+  let original: Awaited<ReturnType<typeof serve>>;
+  beforeEach(async () => {
+    cwd = temporaryDirectory();
+    const [client, peer] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    endpoint = client ?? "";
+    settings =
+      `name: n1 # the only one\ndata-dir: ${dataDir()}\nlisten-client: ${client}\nlisten-peer: ${peer}\n` +
+      `initial-cluster: n1=${peer}\nlog-level: silent\nwal-segment-bytes: 1MiB\n`;
+    writeFileSync(config(), `${settings}init: true\n`);
+    original = await serve(() =>
+      raftkv(["snapshot", "save", "backup.snap", "--endpoints", endpoint, PATIENTLY], { cwd }),
+    );
+  });
+  afterEach(() => rmSync(cwd, { recursive: true, force: true }));
+
+  it("repeats no lease id, even if the backup is restored twice or a survivor is forced (F12)", async () => {
+    expect(await restore()).to.include({ code: 0 });
+    const once = await serve();
+    expect(once.token).to.be.above(original.token);
+    expect((await restore()).err).to.match(/last belonged to .*--bump-revision 200000000000/);
+    const twice = await serve();
+    await raftkv(["admin", "force-new-cluster", "--data-dir", dataDir(), "--yes"]);
+    const all = [original, once, twice, await serve()].map(({ ids }) => ids);
+    // The ids of one cluster are close together, so each cluster has a base of its own.
+    expect(new Set(all.map(([first = 0]) => Math.floor(first / 1e6))).size).to.equal(4);
+    expect(new Set(all.flat()).size).to.equal(80);
+  });
+
+  it("says what a restore without a bump means for locks", async () => {
+    expect((await restore("--bump-revision", "0")).out.toString()).to.contain("Fencing tokens above");
+    expect((await restore("--bump-revision", "0", "--json")).err).to.contain("Fencing tokens above");
+    expect((await restore()).out.toString()).to.not.contain("Fencing");
+  });
+
+  it("puts join in place of the old cluster-id, and a start with that id is refused at once", async () => {
+    writeFileSync(config(), `${settings}auto: true\ncluster-id: "${OLD_ID}"\n`);
+    expect((await restore()).err).to.contain('"join: true" in place of the old cluster-id');
+    expect(readFileSync(config(), "utf8")).to.equal(`${settings}auto: true\njoin: true\n`);
+    const refused = await check("--cluster-id", OLD_ID);
+    expect(refused.code).to.equal(2);
+    expect(refused.err).to.contain("was restored from a backup");
+    await serve();
+  });
+
+  it("warns at the start if the settings list members that the restore was not told of", async () => {
+    await restore();
+    const { err } = await check("--initial-cluster", `${/n1=\S+/.exec(settings)?.[0]},n2=127.0.0.1:9`);
+    expect(err).to.contain("was restored for a cluster of n1, without n2");
+  });
+
+  it("leaves the data alone if the backup is damaged, or the directory is another node's", async () => {
+    const before = readdirSync(dataDir());
+    const other = await restore(
+      "--name",
+      "n2",
+      "--initial-cluster",
+      /n1=\S+/.exec(settings)?.[0].replace("n1", "n2") ?? "",
+    );
+    expect(other.err).to.contain('"n1", whose data');
+    writeFileSync(join(cwd, "backup.snap"), readFileSync(join(cwd, "backup.snap")).subarray(0, -3));
+    expect((await restore()).err).to.contain("SNAPSHOT_DAMAGED");
+    expect(readdirSync(dataDir())).to.deep.equal(before);
+    await serve();
+  });
+
+  it("gives the data to the owner of the directory above, if root restores it", async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    chownSync(join(cwd, "lib"), 4321, 4321);
+    for (const exists of [false, true]) {
+      rmSync(dataDir(), { recursive: true });
+      if (exists) mkdirSync(dataDir());
+      expect(await restore()).to.include({ code: 0 });
+      const paths = ["", ...readdirSync(dataDir(), { recursive: true, encoding: "utf8" })];
+      expect(paths.filter((path) => statSync(join(dataDir(), path)).uid !== 4321)).to.deep.equal([]);
+      expect(existsSync(join(dataDir(), "groups/1/checkpoint"))).to.equal(true);
+    }
+  });
+});
