@@ -1,6 +1,7 @@
 // Converts between JSON text and values that a schema has checked.
 import { RaftKvError } from "@raftkv/protocol";
 import { asBuffer } from "../key-value-forms.js";
+import { warnOfLosses } from "./json-losses.js";
 
 interface SchemaIssue {
   readonly message: string;
@@ -54,6 +55,7 @@ export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | nu
   if (text === undefined)
     throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
   if (schema !== null) validate(JSON.parse(text), schema, "the value");
+  warnOfLosses(value);
   return text;
 }
 
