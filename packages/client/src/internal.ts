@@ -1,2 +1,4 @@
 // What raftkv's other packages need from the client. Nothing here is promised to programs.
 export { expiringKeysAt } from "./expiring-keys.js";
+export { queueOfTimeStream } from "./queue/time-streams.js";
+export { toOperation, txn } from "./txn.js";

@@ -24,7 +24,8 @@ export class LeaseKeeper {
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
   readonly #leases = new Set<Lease>();
-  #due: Lease[] = [];
+  readonly #due = new Set<Lease>();
+  #nextLookMs = 0;
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
@@ -78,8 +79,15 @@ export class LeaseKeeper {
   }
 
   renew(lease: Lease): void {
-    this.#due.push(lease);
-    if (this.#due.length === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
+    this.#due.add(lease);
+    // A late timer shows that the program blocks the event loop, and it may do so again before another timer fires.
+    if (performance.now() > lease.renewAtMs + COLLECT_MS) this.#renewOverdue();
+    else if (this.#due.size === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
+  }
+
+  /** Sends the renewals that are due, without waiting for their timers. It is cheap enough to call for every job. */
+  keepUp(): void {
+    if (performance.now() >= this.#nextLookMs) this.#renewOverdue();
   }
 
   /** Stops renewing. The leases remain in the cluster until they expire. */
@@ -101,18 +109,28 @@ export class LeaseKeeper {
     return lease;
   }
 
+  #renewOverdue(): void {
+    const nowMs = performance.now();
+    this.#nextLookMs = nowMs + COLLECT_MS;
+    for (const lease of this.#leases) if (lease.renewAtMs <= nowMs) this.#due.add(lease);
+    this.#renewAll();
+  }
+
   #renewAll(): void {
-    const due = this.#due.filter((lease) => this.#leases.has(lease));
-    this.#due = [];
+    const due = [...this.#due].filter((lease) => this.#leases.has(lease));
+    this.#due.clear();
+    if (due.length === 0) return;
     const atOnce = Math.min(LEASES_IN_REQUEST_MAX, this.#limits()?.operationsInTxn ?? Infinity);
     for (let from = 0; from < due.length; from += atOnce) this.#renew(due.slice(from, from + atOnce));
+    this.#dispatcher.flush();
   }
 
   #renew(leases: readonly Lease[]): void {
     const sentAt = performance.now();
+    for (const lease of leases) lease.renewing(sentAt);
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
-    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.remainingMs))));
+    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.renewableMs))));
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
       () => leases.forEach((lease) => lease.notRenewed()),
@@ -121,6 +139,9 @@ export class LeaseKeeper {
 
   #answered(leases: readonly Lease[], sentAt: number, ttlsMs: readonly number[]): void {
     for (const [i, lease] of leases.entries()) this.#kept(lease, sentAt, ttlsMs[i] ?? 0);
+    // A reply that was read late may find the next renewal due already.
+    const nowMs = performance.now();
+    if (leases.some((lease) => lease.renewAtMs <= nowMs)) this.#renewOverdue();
   }
 
   #kept(lease: Lease, sentAt: number, ttlMs: number): void {

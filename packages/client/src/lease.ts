@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { LeaseKeeper } from "./lease-keeper.js";
 import { callListener } from "./watch/listener.js";
@@ -52,6 +52,8 @@ export function toMarginPercent(value: number | undefined): number {
 export class Lease {
   readonly id: number;
   readonly ttlMs: number;
+  /** @internal The `performance.now()` time at which the next renewal is due. */
+  renewAtMs = 0;
   /** The lease counts as lost this long before it expires. */
   readonly #marginMs: number;
   readonly #keeper: LeaseKeeper;
@@ -59,6 +61,9 @@ export class Lease {
   readonly #lost = new AbortController();
   /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
   #untilMs: number;
+  /** The times at which the unanswered renewals were sent. */
+  readonly #unanswered: number[] = [];
+  #onRenewed: (() => void) | null = null;
   #isKept = true;
   #keepTimer: Timer | null = null;
   #lossTimer: Timer | null = null;
@@ -71,7 +76,7 @@ export class Lease {
     this.#keeper = keeper;
     this.#onLost = onLost;
     this.#untilMs = granted.sentAt + granted.ttlMs;
-    this.#rearm();
+    this.#rearm(0);
   }
 
   /** Aborts with a RaftKvError when the lease is lost. The code is CLOSED if the client was closed. */
@@ -103,16 +108,51 @@ export class Lease {
     this.#keeper.forget(this);
   }
 
+  /** @internal The time for which the cluster keeps the lease if the unanswered renewals have reached it. */
+  get renewableMs(): number {
+    return Math.max(
+      this.remainingMs,
+      (this.#unanswered.at(-2) ?? -Infinity) + this.ttlMs - performance.now(),
+    );
+  }
+
+  /** @internal Sends the client's due renewals. It belongs before and after code that may block the event loop. */
+  keepUp(): void {
+    this.#keeper.keepUp();
+  }
+
+  /** @internal Resolves in a callback of its own, right after `keepUp`, so that blocking callers do not add up. */
+  pace(): Promise<void> {
+    return new Promise((resolve) => setImmediate(() => resolve(this.keepUp())));
+  }
+
+  /** @internal Calls `listener` after the next successful renewal, in place of any earlier listener. */
+  whenRenewed(listener: () => void): void {
+    this.#onRenewed = listener;
+  }
+
+  /** @internal Records that a renewal is sent. Only `keepUp` sends another one before this one has ended. */
+  renewing(sentAt: number): void {
+    clearTimeout(this.#keepTimer);
+    this.#unanswered.push(sentAt);
+    this.renewAtMs = sentAt + this.ttlMs / 3;
+  }
+
   /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
+    this.#unanswered.shift();
     if (!this.#isKept) return;
     this.#untilMs = Math.max(this.#untilMs, sentAt + ttlMs);
-    this.#rearm();
+    this.#rearm(0);
+    this.#onRenewed?.();
+    this.#onRenewed = null;
   }
 
   /** @internal Schedules a retry after a failed renewal. */
   notRenewed(): void {
-    if (this.#isKept) this.#rearm();
+    this.#unanswered.shift();
+    // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
+    if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
   }
 
   /** @internal */
@@ -124,26 +164,30 @@ export class Lease {
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
-  #rearm(): void {
-    this.#clear();
-    const leftMs = this.#untilMs - performance.now();
-    const spentMs = this.ttlMs - leftMs;
-    const untilLostMs = leftMs - this.#marginMs;
-    // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
-    const pauseMs = Math.min(this.ttlMs / 10, untilLostMs / 4);
-    const keepInMs = Math.max(pauseMs, this.ttlMs / 3 - spentMs, 1);
-    this.#keepTimer = timer(keepInMs, () => this.#keeper.renew(this));
-    this.#lossTimer = timer(Math.max(1, untilLostMs), () => this.#expire());
+  get #untilLostMs(): number {
+    return this.#untilMs - this.#marginMs - performance.now();
   }
 
-  #expire(): void {
-    const leftMs = this.#untilMs - this.#marginMs - performance.now();
-    if (leftMs > 0) {
-      // The timer fired early, which happens when the delay exceeds TIMER_MS_MAX.
-      this.#lossTimer = timer(leftMs, () => this.#expire());
+  /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
+  #rearm(pauseMs: number): void {
+    this.#clear();
+    this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
+    if (this.#unanswered.length > 0) return;
+    const nowMs = performance.now();
+    this.renewAtMs = Math.max(nowMs + pauseMs, this.#untilMs - (this.ttlMs * 2) / 3);
+    this.#keepTimer = timer(this.renewAtMs - nowMs, () => this.#keeper.renew(this));
+  }
+
+  #expire(hasReadReplies: boolean): void {
+    if (!this.#isKept) return;
+    if (this.#untilLostMs > 0) {
+      // The lease was renewed meanwhile, or the timer fired early, as it does when the delay exceeds TIMER_MS_MAX.
+      clearTimeout(this.#lossTimer);
+      this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
       return;
     }
+    // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
+    if (!hasReadReplies && this.#unanswered.length > 0) return void setImmediate(() => this.#expire(true));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
     this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
   }
@@ -160,5 +204,5 @@ export class Lease {
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 function timer(ms: number, onFire: () => void): Timer {
-  return setTimeout(onFire, Math.min(Math.ceil(ms), TIMER_MS_MAX));
+  return setTimeout(onFire, Math.min(Math.max(1, Math.ceil(ms)), TIMER_MS_MAX));
 }

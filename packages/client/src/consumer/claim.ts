@@ -12,6 +12,7 @@ import type { RecipeClient } from "../recipes/recipe-client.js";
 const TTL_SECONDS = 3;
 /** An idle consumer releases its lease after this time, which stops the keep-alives and speeds up a restart. */
 const IDLE_MS = 10_000;
+const PACE_MS = 20;
 const REVOKE_MS = 1_000;
 /** The timeout of a lease grant. It is short because a slow grant delays the records and uses up the lease's TTL. */
 const GRANT_MS = 1_500;
@@ -32,6 +33,7 @@ export class Claim {
   #timer: Timer | null = null;
   #revoked: Promise<void> = Promise.resolve();
   #unclaimedUntilMs = 0;
+  #paceAtMs = 0;
   #hasWarned = false;
   /** The id of this copy's latest lease, even after its release. It is 0 if no lease was granted. */
   id = 0;
@@ -85,6 +87,13 @@ export class Claim {
     const message = `a consumer could not get a lease, so its other copies may repeat its work: ${error.code}: ${error.message}`;
     process.emitWarning(message, { code: "RAFTKV_NO_LEASE" });
     return null;
+  }
+
+  /** Lets renewals and their replies through, if the handlers of one batch have kept the event loop for a while. */
+  async pace(): Promise<void> {
+    if (performance.now() < this.#paceAtMs) return;
+    await this.#lease?.pace();
+    this.#paceAtMs = performance.now() + PACE_MS;
   }
 
   idle(): void {

@@ -171,6 +171,7 @@ export class Consumer {
 
   async #handle(record: StreamRecord, tx: Attempt): Promise<void> {
     const { handler, takeOverMs } = this.#config;
+    await this.#claim.pace();
     this.#claim.releaseAfter(takeOverMs, () => {
       if (this.#hasWarnedOfHandler) return;
       this.#hasWarnedOfHandler = true;

@@ -10,6 +10,12 @@ import type { Entry } from "./layout.js";
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
 
+export interface Choice {
+  readonly count: number;
+  readonly among: number;
+  readonly due: number;
+}
+
 interface Page {
   readonly cursor: string | null;
   readonly entries: readonly Entry[];
@@ -55,13 +61,18 @@ export class Backlog {
     return this.#search(({ name }) => dueMsOf(name) <= nowMs);
   }
 
-  /** Takes `count` jobs out of the view, chosen at random among the first `among`, and returns them in order. */
-  take(count: number, among: number): Entry[] {
-    if (count >= among) return this.#free.splice(0, among);
+  /**
+   * Takes up to `count` jobs out of the view, chosen at random among the first `among`, and returns them in order. A job
+   * that `admits` refuses stays, and a later one of the first `due` takes its place.
+   */
+  take({ among, count, due }: Choice, admits: (entry: Entry) => boolean): Entry[] {
     const [taken, left]: [Entry[], Entry[]] = [[], []];
-    for (const [at, entry] of this.#free.slice(0, among).entries())
-      (Math.random() * (among - at) < count - taken.length ? taken : left).push(entry);
-    this.#free.splice(0, among, ...left);
+    for (let at = 0; at < due && taken.length < count; at += 1) {
+      const [entry, wanted] = [this.#free[at] as Entry, count - taken.length];
+      const isDrawn = among - at <= wanted || Math.random() * (among - at) < wanted;
+      (isDrawn && admits(entry) ? taken : left).push(entry);
+    }
+    this.#free.splice(0, taken.length + left.length, ...left);
     return taken;
   }
 

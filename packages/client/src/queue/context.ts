@@ -10,6 +10,7 @@ import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../stream/stream-context.js";
 import type { Stream } from "../stream/stream.js";
 import { ClusterClock } from "./clock.js";
+import type { Isolation } from "./isolation.js";
 import { Layout } from "./layout.js";
 
 /** The public `Client` methods on which queues are built. */
@@ -25,13 +26,15 @@ export interface QueueContext {
   readonly client: QueueClient;
   readonly layout: Layout;
   readonly clock: ClusterClock;
+  /** The shifts that work on this queue through this client. They share a process, so they crash together. */
+  readonly shifts: Set<Isolation>;
   readonly stm: StmContext;
   readonly limits: () => Limits;
 }
 
-const CLOCKS_MAX = 1_000;
-/** The clocks of each client, so that a program may call `client.queue` for every job without reading the time anew. */
-const clocksByClient = new WeakMap<AbortSignal, Map<string, ClusterClock>>();
+const QUEUES_MAX = 1_000;
+/** A client's handles of one queue share these, so that a program may call `client.queue` for every job. */
+const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "shifts">>>();
 
 export function queueContext(
   client: QueueClient,
@@ -39,12 +42,16 @@ export function queueContext(
   name: string,
 ): QueueContext {
   const layout = new Layout(name);
-  const clocks = clocksByClient.get(stm.closed) ?? new Map<string, ClusterClock>();
-  clocksByClient.set(stm.closed, clocks);
-  if (clocks.size > CLOCKS_MAX) clocks.clear();
-  const clock = clocks.get(stm.prefix + layout.time) ?? new ClusterClock(client.stream(layout.time));
-  clocks.set(stm.prefix + layout.time, clock);
-  return { name, client, layout, clock, stm, limits: () => limits() ?? DEFAULT_LIMITS };
+  const queues = sharedByClient.get(stm.closed) ?? new Map<string, Pick<QueueContext, "clock" | "shifts">>();
+  sharedByClient.set(stm.closed, queues);
+  if (queues.size > QUEUES_MAX) queues.clear();
+  const key = stm.prefix + layout.time;
+  const shared = queues.get(key) ?? {
+    clock: new ClusterClock(client.stream(layout.time)),
+    shifts: new Set(),
+  };
+  queues.set(key, shared);
+  return { name, client, layout, ...shared, stm, limits: () => limits() ?? DEFAULT_LIMITS };
 }
 
 /** Returns the key that a `get` in a transaction has found. */

@@ -50,6 +50,11 @@ export class Holdings {
     return this.#open.size === 0;
   }
 
+  /** Returns whether the entry is claimed, and not yet known to be lost or gone. */
+  has(entry: Entry): boolean {
+    return this.#byName.get(entry.name)?.entry === entry;
+  }
+
   entries(): Entry[] {
     return Array.from(this.#byName.values(), ({ entry }) => entry);
   }

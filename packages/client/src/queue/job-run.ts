@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
+import type { Lease } from "../lease.js";
 import { compare, del, get, put } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { pause } from "../recipes/waiting-line.js";
@@ -31,6 +32,7 @@ export interface WorkerConfig {
 /** The things that the runs of one shift share. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
+  readonly lease: Lease;
   /** Aborts when the shift ends. */
   readonly signal: AbortSignal;
   readonly onEnding: () => void;
@@ -94,18 +96,20 @@ export class JobRun {
       if ("error" in this.#data) throw this.#data.error;
       await this.#handle(this.#data);
     } catch (error) {
+      this.#shift.lease.keepUp();
       if (this.isAborted) return;
       const isDead = this.#attempt >= this.#job.attempts;
       this.#shift.report(error, { id: this.#id, attempt: this.#attempt, isDead });
-      await (isDead ? this.#bury(error) : this.#postpone(errorText(error), 1));
+      await (isDead ? this.#bury(error) : this.#postpone({ error: errorText(error), crashes: 0 }, 1));
     }
   }
 
   /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
   async recover(): Promise<void> {
-    const { attempts, error: earlier } = this.#job;
-    // One job of the batch may be what kills its workers. Random pauses keep the others from dying with it again.
-    if (this.#attempt < attempts && this.#attempt > 1) return this.#postpone(earlier, Math.random());
+    const { attempts, crashes = 0, error: earlier } = this.#job;
+    // Random pauses part the jobs of one batch, also for the workers of 0.3.0, which do not keep suspects apart.
+    if (this.#attempt < attempts && this.#attempt > 1)
+      return this.#postpone({ error: earlier, crashes: crashes + 1 }, Math.random());
     if (this.#attempt < attempts) {
       // The entry keeps its name, and with it the job's position in the queue.
       await this.#end([put(this.#key, encodeJob({ ...this.#job, failed: this.#attempt }))]);
@@ -118,19 +122,29 @@ export class JobRun {
   }
 
   async #readPayload(): Promise<Uint8Array> {
-    const { batcher, context } = this.#shift;
-    const read = txn()
-      .if(this.#isUnchanged())
-      .then(get(context.layout.payload + this.#id));
-    const result = await batcher.commit({ operation: toOperation(read) });
-    if (result.kind === "txn" && !result.succeeded) this.entryGone();
-    const kv = result.kind === "txn" ? found(result.results[0]) : null;
+    const { batcher, context, signal } = this.#shift;
+    const key = context.layout.payload + this.#id;
+    const ifUnchanged = async (...reads: Operation[]) => {
+      const read = txn()
+        .if(this.#isUnchanged())
+        .then(...reads);
+      const result = await batcher.commit({ operation: toOperation(read) });
+      if (result.kind === "txn" && !result.succeeded) this.entryGone();
+      return result.kind === "txn" ? found(result.results[0]) : null;
+    };
+    // A value may be larger than a transaction's answer. It belongs to this job if the entry has outlasted the read.
+    const readAlone = async () => {
+      const alone = await this.#outlastOutage(() => context.client.get(key, { signal }));
+      await ifUnchanged();
+      return alone;
+    };
+    const kv = await ifUnchanged(get(key)).catch(ifTooLarge(readAlone));
     if (kv === null) throw damagedJob(this.#id);
     return kv.value;
   }
 
   #handle(data: Uint8Array): Promise<unknown> {
-    const { context, handler, schema, signal } = this.#shift;
+    const { context, handler, lease, schema, signal } = this.#shift;
     const signalOf = (): AbortSignal => (this.#stop ??= new AbortController()).signal;
     const body = (tx: Attempt): unknown => {
       this.#stop?.signal.throwIfAborted();
@@ -144,6 +158,7 @@ export class JobRun {
           return signalOf();
         },
       };
+      lease.keepUp();
       return handler(job, tx);
     };
     return transact(context.stm, body, {
@@ -152,11 +167,13 @@ export class JobRun {
       isTimedFromConflict: true,
       signal,
       commit: (tx) => this.#finish(tx),
+      afterRead: () => lease.pace(),
     });
   }
 
   /** Commits the handler's writes with the end of the job. Resolves with false if the handler must run again. */
   async #finish(tx: Attempt): Promise<boolean> {
+    this.#shift.lease.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
     const { layout } = this.#shift.context;
@@ -170,7 +187,7 @@ export class JobRun {
   }
 
   /** Moves the job to a later entry. `share` is the part of the backoff that it has to wait. */
-  async #postpone(error: string | null, share: number): Promise<void> {
+  async #postpone(outcome: Pick<StoredJob, "error" | "crashes">, share: number): Promise<void> {
     const { clock, layout } = this.#shift.context;
     const { backoffMs, failed } = this.#job;
     const hasTime = await this.#readClock();
@@ -180,20 +197,20 @@ export class JobRun {
     const name = hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0);
     const writes = [put(layout.job + this.#id, name)];
     if (!hasTime && delayMs > 0) writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
-    await this.#move(layout.due + name, { error, diedAtMs: null }, writes);
+    await this.#move(layout.due + name, { ...outcome, diedAtMs: null }, writes);
   }
 
   async #bury(error: unknown): Promise<boolean> {
     const { clock, layout } = this.#shift.context;
     const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
     const pointer = put(layout.job + this.#id, "");
-    return this.#move(layout.dead + this.#id, { error: errorText(error), diedAtMs }, [pointer]);
+    return this.#move(layout.dead + this.#id, { error: errorText(error), diedAtMs, crashes: 0 }, [pointer]);
   }
 
   /** Stores the job under another key, with this attempt counted. Resolves with false if the entry was gone. */
   async #move(
     key: string,
-    outcome: Pick<StoredJob, "error" | "diedAtMs">,
+    outcome: Pick<StoredJob, "error" | "diedAtMs" | "crashes">,
     writes: readonly Operation[],
   ): Promise<boolean> {
     const moved = { ...this.#job, ...outcome, id: this.#id, failed: this.#attempt };
@@ -212,17 +229,24 @@ export class JobRun {
   /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
   async #readClock(): Promise<boolean> {
     const { context, report, signal } = this.#shift;
+    try {
+      await this.#outlastOutage(() => context.clock.refresh());
+      return true;
+    } catch (error) {
+      signal.throwIfAborted();
+      report(error, null);
+      return false;
+    }
+  }
+
+  async #outlastOutage<T>(request: () => Promise<T>): Promise<T> {
     for (let tries = 0; ; tries += 1) {
       try {
-        await context.clock.refresh();
-        return true;
+        return await request();
       } catch (error) {
-        if (!isOutage(error)) {
-          report(error, null);
-          return false;
-        }
+        if (!isOutage(error)) throw error;
         await pause(tries, null);
-        signal.throwIfAborted();
+        this.#shift.signal.throwIfAborted();
       }
     }
   }

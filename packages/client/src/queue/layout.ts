@@ -100,6 +100,8 @@ export interface StoredJob {
   readonly diedAtMs: number | null;
   /** The job's data as JSON. It is empty if the data is under `payload`. */
   readonly data: Uint8Array;
+  /** The number of attempts in a row, up to the last one, during which the worker died. */
+  readonly crashes?: number;
   /** This is set if the header could not be read. It is not stored. */
   readonly isDamaged?: true;
 }
@@ -122,14 +124,17 @@ export function isInline(data: Uint8Array, { valueBytes }: { readonly valueBytes
   return data.length <= Math.min(INLINE_BYTES_MAX, valueBytes - HEADER_BYTES_MAX);
 }
 
-export function encodeJob({ attempts, backoffMs, data, diedAtMs, error, failed, id }: StoredJob): Uint8Array {
-  const header = JSON.stringify([id, failed, attempts, backoffMs, error, diedAtMs]);
-  return Buffer.concat([Buffer.from(`${header}\n`), data]);
+export function encodeJob(job: StoredJob): Uint8Array {
+  const { attempts, backoffMs, crashes = 0, data, diedAtMs, error, failed, id } = job;
+  const fields = [id, failed, attempts, backoffMs, error, diedAtMs];
+  // Every failed attempt of a job without an error was a crash, so only a job with an error needs the count.
+  if (crashes > 0 && error !== null) fields.push(crashes);
+  return Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]);
 }
 
 export function decodeJob(value: Uint8Array): StoredJob {
   const end = value.indexOf(NEWLINE);
-  const [id, failed, attempts, backoffMs, error, diedAtMs] = fieldsOf(
+  const [id, failed, attempts, backoffMs, error, diedAtMs, crashes] = fieldsOf(
     asBuffer(value).toString("utf8", 0, end),
   );
   const data = value.subarray(end + 1);
@@ -141,6 +146,7 @@ export function decodeJob(value: Uint8Array): StoredJob {
     backoffMs,
     error: typeof error === "string" ? error : null,
     diedAtMs: isCount(diedAtMs) ? diedAtMs : null,
+    crashes: typeof error !== "string" ? failed : isCount(crashes) ? crashes : 0,
     data,
   };
 }

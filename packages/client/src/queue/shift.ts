@@ -10,6 +10,7 @@ import { Batcher, isOutage, leaseEnded } from "./batcher.js";
 import { Claims, readVersions } from "./claims.js";
 import type { Claim } from "./claims.js";
 import { Holdings } from "./holdings.js";
+import { Isolation } from "./isolation.js";
 import { JobRun } from "./job-run.js";
 import type { RunContext, WorkerConfig } from "./job-run.js";
 import type { Entry } from "./layout.js";
@@ -19,8 +20,12 @@ export const RETRY_MS = { first: 50, last: 5_000 };
 const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
-/** Handlers that compute must leave the event loop enough turns to renew the lease. */
-const STARTING_MS_MAX = 20;
+/** After handlers have computed for `ms`, the event loop gets the turns that it takes to send their results. */
+const STARTING = { ms: 20, restTurns: 3 };
+/** With less than this share of the lease left, a handler that blocks for half of it would leave no time to renew it. */
+const LEASE_SHARE_MIN = 0.6;
+/** While suspects keep the shift from claiming the due jobs, it looks this often whether that has changed. */
+const PASSED_OVER_MS = 100;
 const CLAIM_ENTRIES_MAX = 128;
 const CLAIM_BYTES_PER_ENTRY = 64;
 
@@ -50,10 +55,14 @@ export class Shift {
   readonly #running: Running;
   readonly #stop = new AbortController();
   readonly #holdings: Holdings;
+  readonly #isolation: Isolation;
   /** The jobs that have been won, and wait for their handlers to start. */
   readonly #next: JobRun[] = [];
   /** The number of won jobs whose data is still being read. */
   #loading = 0;
+  #restTurns = 0;
+  /** Whether the renewal that the next handler has waited for has just succeeded. */
+  #isRenewed = false;
   #view: View | null = null;
   #isFollowing = false;
   #mayHaveOrphans = false;
@@ -75,7 +84,7 @@ export class Shift {
       report: (error) => report(error, null),
       abandon: (reason) => this.#abandon(reason),
     });
-    this.#shared = { ...config, batcher, signal, onEnding: () => this.wake() };
+    this.#shared = { ...config, batcher, lease, signal, onEnding: () => this.wake() };
     this.#name = name;
     this.#lease = lease;
     this.#running = running;
@@ -85,6 +94,7 @@ export class Shift {
       else this.#next.push(run);
       return run;
     });
+    this.#isolation = new Isolation(config, this.#holdings, running.runs);
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
     lease.signal.addEventListener("abort", () => this.#abandon(lease.signal.reason));
     if (lease.signal.aborted) this.#abandon(lease.signal.reason);
@@ -141,7 +151,11 @@ export class Shift {
     const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
     if (this.#hasHesitated) this.#pausedUntilMs = performance.now() + hesitationMs;
-    else void this.#claim(backlog.take(count, Math.min(due, spread)));
+    else {
+      const entries = this.#isolation.take(backlog, { count, among: Math.min(due, spread), due });
+      if (entries.length === 0) return this.#wakeIn(PASSED_OVER_MS);
+      void this.#claim(entries);
+    }
     this.wake();
   }
 
@@ -175,12 +189,28 @@ export class Shift {
 
   #startHandlers(): void {
     const { concurrency } = this.#shared;
-    const endMs = performance.now() + STARTING_MS_MAX;
-    // A handler may block the process for so long that the lease expires before its timer has fired.
-    while (this.#next.length > 0 && this.#running.runs.size < concurrency && this.#lease.remainingMs > 0) {
-      if (performance.now() > endMs) return this.wake();
-      void this.#run(this.#next.shift() as JobRun);
+    const endMs = performance.now() + STARTING.ms;
+    if (this.#restTurns > 0) {
+      this.#restTurns -= 1;
+      return this.wake();
     }
+    // A renewal may take so long that it never leaves the wanted share, so any lease will do right after one.
+    const leftMsMin = this.#isRenewed ? 0 : this.#lease.ttlMs * LEASE_SHARE_MIN;
+    this.#isRenewed = false;
+    while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
+      if (this.#lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
+      void this.#run(this.#next.shift() as JobRun);
+      if (performance.now() <= endMs) continue;
+      this.#restTurns = STARTING.restTurns;
+      return this.wake();
+    }
+  }
+
+  #awaitRenewal(): void {
+    this.#lease.whenRenewed(() => {
+      this.#isRenewed = true;
+      this.wake();
+    });
   }
 
   async #run(run: JobRun): Promise<void> {
@@ -308,6 +338,7 @@ export class Shift {
   #end(reason: unknown): void {
     clearTimeout(this.#timer);
     this.#stop.abort(reason);
+    this.#isolation.leave();
     for (const run of this.#running.runs) run.abort(reason);
   }
 }

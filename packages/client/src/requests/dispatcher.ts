@@ -89,6 +89,11 @@ export class Dispatcher implements SessionTransport {
     this.#queue.schedule();
   }
 
+  /** Sends the queued requests now, because the program may block the event loop before this turn ends. */
+  flush(): void {
+    this.#queue.flush();
+  }
+
   sessionOpened(): void {
     this.#queue.schedule();
   }

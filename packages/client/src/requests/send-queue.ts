@@ -57,7 +57,7 @@ export class SendQueue {
     if (this.#flushScheduled || this.#waiting.length === 0) return;
     this.#flushScheduled = true;
     // One frame of replies wakes many callers. Deferring the flush lets all their next requests share one frame.
-    setImmediate(() => this.#flush());
+    setImmediate(() => this.flush());
   }
 
   nextRead(): number {
@@ -71,7 +71,7 @@ export class SendQueue {
     return this.#usesSessions || chain !== null;
   }
 
-  #flush(): void {
+  flush(): void {
     this.#flushScheduled = false;
     const waiting = this.#waiting;
     this.#waiting = [];

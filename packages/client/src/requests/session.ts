@@ -97,6 +97,7 @@ export interface SessionTransport {
     resolve: (result: unknown) => void,
     reject: (error: unknown) => void,
   ): PendingRequest;
+  flush(): void;
   sessionOpened(): void;
   sessionRefused(error: RaftKvError): void;
   readonly wantsSession: boolean;
@@ -175,6 +176,7 @@ export class SessionKeeper {
     // any other error, the next tick of the timer tries again.
     const ignore = (): void => {};
     this.#transport.start(sessionKeepAliveCall(), session, ignore, ignore);
+    this.#transport.flush();
   }
 
   #stopTimer(): void {

@@ -69,28 +69,17 @@ describe("a work queue under faults (C15)", () => {
   );
 
   it(
-    "does not let a job that kills its workers take its whole batch with it",
-    onOneNode(async ({ cluster, jobs }) => {
-      await Promise.all(Array.from({ length: 16 }, (_, at) => jobs.add(at, { attempts: 8 })));
-      const restart = async (): Promise<void> => {
-        const own = await cluster.connect();
-        const handler = async ({ data }: { data: unknown }): Promise<void> => {
-          if (data === 0) void own.close().then(restart);
-          await pause(1);
-        };
-        own.queue("jobs").work(handler, { concurrency: 16, ttlSeconds: 2, ...QUIET });
-      };
-      await restart();
-      await until(
-        "only dead jobs are left",
-        async () => {
-          const { active, delayed, waiting } = await jobs.counts();
-          return active + delayed + waiting === 0;
-        },
-        { limitMs: 600_000, everyMs: 1_000 },
-      );
-      expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal([0]);
-    }),
+    "runs a job whose data is larger than the answer of a transaction may be",
+    onOneNode(
+      async ({ jobs }) => {
+        const lengths: number[] = [];
+        await jobs.add("x".repeat(2_600_000), { attempts: 1 });
+        jobs.work(({ data }) => lengths.push(String(data).length));
+        await reaches(jobs);
+        expect(lengths).to.deep.equal([2_600_000]);
+      },
+      { maxValueBytes: "3MiB" },
+    ),
   );
 
   it(

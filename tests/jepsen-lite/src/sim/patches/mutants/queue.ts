@@ -19,6 +19,29 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "{ ...this.#job, failed: this.#attempt }",
     "this.#job",
   ]),
+  // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
+  ...noticedBy(
+    "packages/client/test/queue/blocking.sim.test.ts",
+    mutant("C15", "a renewal waits for later turns of the event loop", "client/src/lease-keeper.ts", [
+      "this.#dispatcher.flush();",
+      "",
+    ]),
+    mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/lease.ts", [
+      "!hasReadReplies && this.#unanswered.length > 0",
+      "false",
+    ]),
+    mutant("C15", "handlers that block after their reads add up", at("job-run"), [
+      "afterRead: () => lease.pace(),",
+      "",
+    ]),
+  ),
+  ...noticedBy(
+    "packages/client/test/queue/crashes.sim.test.ts",
+    mutant("C15", "a suspect has its last attempt beside other jobs", at("isolation"), [
+      "if (spare <= 0) return ALONE;",
+      "if (spare <= 0) return null;",
+    ]),
+  ),
   // A loser's claim seldom outlives its worker while the winner's handler still runs.
   ...noticedBy(
     "packages/client/test/queue/faults.sim.test.ts",

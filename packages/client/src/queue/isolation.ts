@@ -1,0 +1,107 @@
+// A job whose worker has died is a suspect, because it may be what kills its workers. Each crash puts it among fewer
+// other suspects, and it has its last attempt alone. A job can therefore die of repeated crashes only if they are its
+// own (C15). A crash costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
+import { performance } from "@raftkv/protocol/timers";
+import type { Backlog, Choice } from "./backlog.js";
+import type { Holdings } from "./holdings.js";
+import type { WorkerConfig } from "./job-run.js";
+import { decodeJob } from "./layout.js";
+import type { Entry } from "./layout.js";
+
+/** A shift claims nothing for this long, so that its jobs end and a suspect can run alone. */
+const PATIENCE_MS = 30_000;
+/** The limit of a suspect that shares its worker with no job at all. */
+const ALONE = 0;
+/** Most entries begin like this, and need not be parsed. */
+const NEVER_FAILED = Buffer.from("[null,0,");
+
+interface Suspect {
+  readonly entry: Entry;
+  /** The number of suspects that the worker may hold while it holds this one. */
+  readonly limit: number;
+}
+
+/** Decides which of the due jobs a shift may claim beside those that it holds. */
+export class Isolation {
+  readonly #concurrency: number;
+  readonly #all: Set<Isolation>;
+  readonly #holdings: Holdings;
+  readonly #runs: ReadonlySet<unknown>;
+  #suspects: Suspect[] = [];
+  /** The time since which the shift has claimed nothing for the sake of a suspect, or null. */
+  #waitingSinceMs: number | null = null;
+  #patienceMs = PATIENCE_MS;
+  /** The jobs that have outlasted the patience. They may never end, so the shift goes on with its work until they do. */
+  #slow: (() => boolean)[] = [];
+
+  constructor(config: WorkerConfig, holdings: Holdings, runs: ReadonlySet<unknown>) {
+    this.#concurrency = config.concurrency;
+    this.#all = config.context.shifts.add(this);
+    this.#holdings = holdings;
+    this.#runs = runs;
+  }
+
+  leave(): void {
+    this.#all.delete(this);
+  }
+
+  /** Takes the jobs that the shift must claim at once out of the backlog. */
+  take(backlog: Backlog, choice: Choice): Entry[] {
+    this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
+    for (const shift of this.#all) if (shift.#holdsOneAlone) return [];
+    const mayWait = this.#mayWait();
+    let [isFirst, isClosed, isWaiting] = [true, false, false];
+    const admits = (entry: Entry): boolean => {
+      if (isClosed) return false;
+      const limit = this.#limitOf(entry);
+      if (limit === ALONE) {
+        const isQuiet = isFirst && [...this.#all].every((shift) => shift.#isIdle);
+        [isClosed, isWaiting] = [isQuiet || mayWait, !isQuiet && mayWait];
+        if (!isQuiet) return false;
+        this.#patienceMs = PATIENCE_MS;
+      } else if (limit !== null && this.#suspects.length >= this.#roomBeside(limit)) return false;
+      if (limit !== null) this.#suspects.push({ entry, limit });
+      isFirst = false;
+      return true;
+    };
+    // A random choice might miss the suspect that the shift is waiting for.
+    const taken = backlog.take(this.#waitingSinceMs === null ? choice : { ...choice, among: 0 }, admits);
+    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? performance.now()) : null;
+    return taken;
+  }
+
+  get #isIdle(): boolean {
+    return this.#holdings.isEmpty && this.#runs.size === 0;
+  }
+
+  get #holdsOneAlone(): boolean {
+    return this.#suspects.some(({ entry, limit }) => limit === ALONE && this.#holdings.has(entry));
+  }
+
+  #roomBeside(limit: number): number {
+    return this.#suspects.reduce((least, other) => Math.min(least, other.limit), limit);
+  }
+
+  #mayWait(): boolean {
+    if (this.#waitingSinceMs !== null && performance.now() - this.#waitingSinceMs > this.#patienceMs) {
+      this.#patienceMs *= 2;
+      this.#slow = [...this.#all].flatMap((shift) =>
+        Array.from(shift.#runs, (run) => () => shift.#runs.has(run)),
+      );
+    }
+    if (this.#slow.length > 0) this.#slow = this.#slow.filter((isRunning) => isRunning());
+    return this.#slow.length === 0;
+  }
+
+  /** Returns null for a job that is no suspect. */
+  #limitOf({ value }: Entry): number | null {
+    if (NEVER_FAILED.every((byte, at) => value[at] === byte)) return null;
+    const { attempts, crashes = 0, failed } = decodeJob(value);
+    if (crashes === 0) return null;
+    const spare = attempts - failed - 1;
+    if (spare <= 0) return ALONE;
+    // The groups are halved, or shrink faster if few attempts are left, so that few jobs have to run one by one.
+    const evenly = Math.round(this.#concurrency ** (spare / (spare + crashes)));
+    return Math.max(1, Math.min(evenly, Math.ceil(this.#concurrency / 2 ** crashes)));
+  }
+}

@@ -1,0 +1,93 @@
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+
+const PATIENT = { limitMs: 1_000_000, everyMs: 500 };
+const JOBS = 24;
+
+interface Scene {
+  readonly client: Client;
+  /** Keeps the event loop for a random time below half of a lease's TTL, and often for nearly that long. */
+  readonly block: (ttlSeconds: number) => void;
+  readonly random: SimulatedCluster["world"]["random"];
+}
+
+function blocking(test: (scene: Scene) => Promise<void>): () => Promise<void> {
+  return () =>
+    simulate({ nodes: 3 }, async (cluster) => {
+      const random = cluster.world.random.fork();
+      const block = (ttlSeconds: number): void => {
+        cluster.driver.nowMs += ttlSeconds * random.between(random.pick([1, 400]), 490);
+      };
+      await test({ client: await cluster.connect(), block, random });
+    });
+}
+
+describe("code that blocks the event loop for less than half of a lease's TTL keeps the lease", () => {
+  for (const moment of ["at once", "after a read", "after a timer"])
+    it(
+      `runs each job once if its handler blocks ${moment} (C15)`,
+      blocking(async ({ block, client, random }) => {
+        const [jobs, ttlSeconds] = [client.queue("jobs"), random.pick([2, 4])];
+        await Promise.all(Array.from({ length: JOBS }, (_, at) => jobs.add(at)));
+        const [runs, codes] = [[] as unknown[], [] as unknown[]];
+        const workers = Array.from({ length: random.pick([1, 1, 3]) }, () =>
+          jobs.work(
+            async ({ data }, tx) => {
+              runs.push(data);
+              if (moment === "after a read") await tx.get("read");
+              if (moment === "after a timer") await pause(10);
+              block(ttlSeconds);
+              tx.put(`done/${Number(data)}`, "");
+            },
+            {
+              concurrency: random.pick([2, 8, 16]),
+              ttlSeconds,
+              onError: (error) => codes.push((error as { code?: unknown }).code),
+            },
+          ),
+        );
+        await until("every job has begun", () => new Set(runs).size === JOBS, PATIENT);
+        await Promise.all(workers.map((worker) => worker.close()));
+        expect(codes).to.not.include("LEASE_NOT_FOUND");
+        expect([runs.length, await client.count({ prefix: "done/" })]).to.deep.equal([JOBS, JOBS]);
+      }),
+    );
+
+  it(
+    "keeps a lock and a leadership",
+    blocking(async ({ block, client }) => {
+      const lock = await client.lock("lock", { ttlSeconds: 2 });
+      const leadership = await client.election("election", { ttlSeconds: 2 }).campaign("me");
+      for (let turns = 0; turns < 40; turns += 1) {
+        block(2);
+        await pause(1);
+      }
+      expect([lock.signal.aborted, leadership.signal.aborted]).to.deep.equal([false, false]);
+      expect((await client.getRange({ prefix: "" })).entries).to.have.length(2);
+    }),
+  );
+
+  it(
+    "keeps a consumer's turn through a long batch",
+    blocking(async ({ block, client }) => {
+      const stream = client.stream("events");
+      await stream.append(Array.from({ length: 20 }, () => ({ body: "" })));
+      const workers = new Set<number>();
+      await stream.consume(
+        "position",
+        async ({ seq }, tx) => {
+          block(3);
+          if (seq < 19) return;
+          const { worker } = JSON.parse((await tx.get("position"))?.text() ?? "") as { worker: number };
+          await client.leaseStatus(worker);
+          workers.add(worker);
+        },
+        { follow: false },
+      );
+      expect(workers.size).to.equal(1);
+    }),
+  );
+});

@@ -1,0 +1,95 @@
+import type { Client, Job, Queue, Stm } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { QUIET, all, onOneNode, reaches } from "./scene.js";
+
+const SOUND = 1_000;
+const PATIENT = { limitMs: 3_000_000, everyMs: 1_000 };
+
+/** Keeps a program with `workers` workers running, as a supervisor does. Closing its client stands for its crash. */
+async function supervise(
+  cluster: SimulatedCluster,
+  options: { readonly workers: number; readonly concurrency: number },
+  handler: (job: Job, tx: Stm, crash: () => void) => unknown,
+): Promise<void> {
+  const own: Client = await cluster.connect();
+  const crash = (): void => void own.close().then(() => supervise(cluster, options, handler));
+  for (let at = 0; at < options.workers; at += 1)
+    own.queue("jobs").work((job, tx) => handler(job, tx, crash), {
+      concurrency: options.concurrency,
+      ttlSeconds: 3,
+      ...QUIET,
+    });
+}
+
+function onlyDeadAreLeft(jobs: Queue): Promise<unknown> {
+  const isSettled = async (): Promise<boolean> => {
+    const { active, delayed, waiting } = await jobs.counts();
+    return active + delayed + waiting === 0;
+  };
+  return until("only dead jobs are left", isSettled, PATIENT);
+}
+
+describe("a job that crashes its workers (C15)", () => {
+  for (const [programs, workers] of [
+    [1, 1],
+    [3, 1],
+    [1, 2],
+  ] as const)
+    it(`is the only one of 1,001 to die, with ${programs} × ${workers} workers`, () =>
+      simulate({ nodes: 1 }, async (cluster) => {
+        const random = cluster.world.random.fork();
+        const client = await cluster.connect();
+        const jobs = client.queue("jobs");
+        const [poison, fuseMs] = [random.below(SOUND), random.pick([0, 50, 1_000])];
+        const options = { attempts: random.pick([3, 3, 4, 5]), backoffMs: random.pick([0, 0, 1_000]) };
+        const lengthOf = (at: number): number =>
+          Math.abs(at - poison) < 8 ? random.pick([2_000, 10_000, 45_000]) : random.pick([0, 20, 2_000]);
+        await Promise.all(
+          Array.from({ length: SOUND + 1 }, (_, at) =>
+            jobs.add(at === poison ? "poison" : lengthOf(at), options),
+          ),
+        );
+        const concurrency = random.pick([16, 64]);
+        for (let at = 0; at < programs; at += 1)
+          await supervise(cluster, { workers, concurrency }, async ({ data, signal }, tx, crash) => {
+            await pause(data === "poison" ? fuseMs : Number(data));
+            if (data === "poison" && !signal.aborted) crash();
+            tx.increment("done");
+          });
+        await onlyDeadAreLeft(jobs);
+        expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal(["poison"]);
+        expect((await client.get("done"))?.text()).to.equal(String(SOUND));
+      }));
+
+  it(
+    "does not kill a neighbour that has failed before",
+    onOneNode(async ({ cluster, jobs }) => {
+      for (const data of ["flaky", "poison"]) await jobs.add(data, { attempts: 3, backoffMs: 0 });
+      await supervise(cluster, { workers: 1, concurrency: 4 }, async ({ attempt, data }, _tx, crash) => {
+        if (data === "flaky" && attempt === 1) throw new Error("no");
+        await pause(data === "poison" ? 1_000 : 5_000);
+        if (data === "poison") crash();
+      });
+      await onlyDeadAreLeft(jobs);
+      expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal(["poison"]);
+    }),
+  );
+
+  it(
+    "does not stop a worker for good that cannot run it alone, because another handler never returns",
+    onOneNode(async ({ client, jobs }) => {
+      await jobs.add("hangs");
+      const runs: unknown[] = [];
+      jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });
+      await reaches(jobs, { active: 1 });
+      const name = `${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`;
+      await client.put(`queues/jobs/v1/due/${name}`, '[null,2,3,0,null,null]\n"suspect"');
+      await jobs.add("later");
+      await reaches(jobs, { active: 1, waiting: 1 });
+      expect(runs).to.deep.equal(["hangs", "later"]);
+    }),
+  );
+});
