@@ -1,4 +1,4 @@
-import type { Client, Operation } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -12,14 +12,13 @@ import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
 import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
-import { naming, quoted } from "../export/naming.js";
+import type { KeyImport } from "../export/key-import.js";
 import { StreamImport } from "../export/stream-import.js";
 import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
 import type { FromEtcdArguments } from "../from-etcd/options.js";
 import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { ExportReader } from "../input/export-reader.js";
-import type { ExportEntry } from "../input/export-reader.js";
 import { openInput } from "../input/named-input.js";
 import type { NamedInput } from "../input/named-input.js";
 import { counted, wholeNumber } from "../input/numbers.js";
@@ -45,15 +44,14 @@ async function exportIn(input: NamedInput, warn: (text: string) => void): Promis
 
 interface Target {
   readonly client: Client;
-  readonly batches: KeyBatches;
-  readonly putOf: (entry: ExportEntry) => Operation;
+  readonly keyImport: KeyImport;
 }
 
 /** Imports all entries and returns the number of keys. At a bad line, writes the earlier lines and throws BAD_INPUT. */
 async function putAll(
   reader: ExportReader,
   input: AsyncIterable<unknown>,
-  { batches, client, putOf }: Target,
+  { client, keyImport }: Target,
   progress: ProgressBar,
 ) {
   let keys = 0;
@@ -63,10 +61,9 @@ async function putAll(
       if (line.kind === "record") await stream?.add(line);
       else if (line.kind === "stream") {
         await stream?.end();
-        stream = await StreamImport.begin(client, line);
+        stream = (await keyImport.prepareFor(line)) ? await StreamImport.begin(client, line) : null;
       } else {
-        const { key, value } = line;
-        await batches.add({ operation: putOf(line), key, bytes: key.length + value.length, line: line.line });
+        await keyImport.add(line);
         if (!line.isRepeated) keys += 1;
         progress.at(reader.count, reader.total);
       }
@@ -77,11 +74,11 @@ async function putAll(
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     await stream?.flush();
-    await batches.flush();
+    await keyImport.flush();
     const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
     throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
   }
-  await batches.flush();
+  await (reader.isEnded ? keyImport.end() : keyImport.flush());
   if (reader.isEnded) return keys;
   const message = `the export was cut off, or is empty: ${keys} of ${reader.total} keys were put`;
   throw usageError(message, "BAD_INPUT");
@@ -115,22 +112,11 @@ async function importLines(
   const warnings: string[] = [];
   const reader = new ExportReader((text) => warnings.push(text));
   const keys = await withClient(context, argv, async (client) => {
-    const { put, streamOfKey } = await import("@raftkv/client");
-    const putOf = ({ key, line, ttlMs, value }: ExportEntry): Operation => {
-      try {
-        // A version without streams may have written an ordinary key that looks like a stream's internal key. `put`
-        // rejects such a key unless `anyKey` is set.
-        return put(key, value, {
-          anyKey: streamOfKey(key) !== null,
-          ...(ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 }),
-        });
-      } catch (error) {
-        throw naming(`the key ${quoted(key)} (line ${line})`, error);
-      }
-    };
+    const { KeyImport } = await import("../export/key-import.js");
     const batches = new KeyBatches(client, { pipelineSize: PIPELINE_SIZE, keysMax });
+    const keyImport = new KeyImport(client, batches, (text) => warnings.push(text));
     try {
-      return await putAll(reader, input, { batches, client, putOf }, progress);
+      return await putAll(reader, input, { client, keyImport }, progress);
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
@@ -158,7 +144,7 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
         .option("batch", textOption("the maximum number of keys per transaction", String(BATCH_KEYS)))
         .epilogue(
           "Existing keys with the same names are overwritten, and other keys are left alone. Keys with a lease " +
-            "are skipped. A failed import may have written some of the keys, and it is safe to run it again.",
+            "are skipped, and so are jobs that their queue already has. A failed import may have written some of the keys, and it is safe to run it again.",
         )
         .example("$0 import all.jsonl", "import the output of `raftkv export`")
         .example("$0 import users.jsonl.gz --json", '{"keys":1042}')

@@ -13,6 +13,7 @@ import { counted, wholeNumber } from "../input/numbers.js";
 import { readText } from "../input/standard-input.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
+import { namespaceHint } from "./queue/namespace-hint.js";
 import { nonEmptyText } from "./stream/options.js";
 
 interface QueuesArguments extends ClusterOptions {
@@ -25,25 +26,38 @@ interface QueueArguments extends QueuesArguments {
 
 type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
 
+type Hint = (name: string | null) => Promise<string | null>;
+
 const STATES = ["waiting", "delayed", "active", "dead"] as const;
 const SHOWN_CHARACTERS = 100;
 
 function inNamespace<T>(
   context: Context,
   argv: QueuesArguments,
-  body: (client: Client) => Promise<T>,
+  body: (client: Client, hint: Hint) => Promise<T>,
 ): Promise<T> {
-  const prefix = argv.namespace === undefined ? null : nonEmptyText("--namespace", argv.namespace);
-  return withClient(context, argv, (client) => body(prefix === null ? client : client.namespace(prefix)));
+  const prefix = argv.namespace === undefined ? "" : nonEmptyText("--namespace", argv.namespace);
+  return withClient(context, argv, (client) =>
+    body(prefix === "" ? client : client.namespace(prefix), (name) => namespaceHint(client, prefix, name)),
+  );
+}
+
+function sayHint(context: Context, hint: string | null): void {
+  if (hint !== null) context.err.write(`hint: ${hint}\n`);
+}
+
+/** Adds the hint to an error's message, because a script may read all of standard error as one JSON object. */
+function hinted(message: string, hint: string | null): string {
+  return hint === null ? message : `${message}; ${hint}`;
 }
 
 function withQueue<T>(
   context: Context,
   argv: QueueArguments,
-  body: (queue: Queue) => Promise<T>,
+  body: (queue: Queue, hint: () => Promise<string | null>, client: Client) => Promise<T>,
 ): Promise<T> {
   const name = nonEmptyText("NAME", argv.name);
-  return inNamespace(context, argv, (client) => body(client.queue(name)));
+  return inNamespace(context, argv, (client, hint) => body(client.queue(name), () => hint(name), client));
 }
 
 /** Shortens a text to one cell of a table. `--json` prints it whole. */
@@ -59,8 +73,9 @@ function sayCounts(context: Context, queues: readonly (QueueCounts & { name: str
 
 async function list(context: Context, argv: QueuesArguments): Promise<ExitCode> {
   const queues: (QueueCounts & { name: string })[] = [];
-  await inNamespace(context, argv, async (client) => {
+  await inNamespace(context, argv, async (client, hint) => {
     for await (const name of client.queues()) queues.push({ name, ...(await client.queue(name).counts()) });
+    if (argv.namespace === undefined || queues.length === 0) sayHint(context, await hint(null));
   });
   if (argv.json) sayJson(context, queues);
   else await sayCounts(context, queues);
@@ -70,9 +85,12 @@ async function list(context: Context, argv: QueuesArguments): Promise<ExitCode> 
 async function show(context: Context, argv: QueueArguments & Texts<"limit">): Promise<ExitCode> {
   const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
   const deadJobs: DeadJob[] = [];
-  const counts = await withQueue(context, argv, async (queue) => {
+  const counts = await withQueue(context, argv, async (queue, hint) => {
     for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
-    return { name: queue.name, ...(await queue.counts()) };
+    const found = await queue.counts();
+    if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
+      sayHint(context, await hint());
+    return { name: queue.name, ...found };
   });
   if (argv.json) {
     sayJson(context, { ...counts, deadJobs });
@@ -114,7 +132,14 @@ async function add(
     backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
   };
   const data = await dataOf(context, argv);
-  const { added, id } = await withQueue(context, argv, (queue) => queue.add(data, options));
+  const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
+    // Only the first job of a queue pays for the search. A user who may not read the stream gets no hint.
+    const time = client.stream(`queues/${queue.name}/v1/time`);
+    const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
+    const result = await queue.add(data, options);
+    if (result.added) sayHint(context, elsewhere);
+    return result;
+  });
   if (!added)
     throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
   if (argv.json) sayJson(context, { id });
@@ -129,16 +154,22 @@ async function retry(
   if (argv.all === (argv.id !== undefined)) throw usageError("give one of ID and --all");
   const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
   let retried = 0;
-  await withQueue(context, argv, async (queue) => {
+  const elsewhere = await withQueue(context, argv, async (queue, hint) => {
     for await (const job of id === null ? queue.dead() : [{ id }]) {
       // A damaged job must not keep the others from being retried.
       if ("data" in job && job.data === undefined)
         context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
       else if (await queue.retry(job.id)) retried += 1;
     }
+    return retried === 0 ? hint() : null;
   });
   if (id !== null && retried === 0)
-    throw new CliError("JOB_NOT_FOUND", EXIT.negative, `the queue has no dead job ${JSON.stringify(id)}`);
+    throw new CliError(
+      "JOB_NOT_FOUND",
+      EXIT.negative,
+      hinted(`the queue has no dead job ${JSON.stringify(id)}`, elsewhere),
+    );
+  sayHint(context, elsewhere);
   if (argv.json) sayJson(context, { retried });
   else say(context, `${counted(retried, "job")} retried`);
   return EXIT.done;
@@ -148,15 +179,19 @@ async function purge(
   context: Context,
   argv: QueueArguments & { all: boolean; yes: boolean },
 ): Promise<ExitCode> {
-  const removed = await withQueue(context, argv, async (queue) => {
-    if (argv.yes) return queue.purge(argv.all ? "all" : "dead");
+  const removed = await withQueue(context, argv, async (queue, hint) => {
+    if (argv.yes) {
+      const count = await queue.purge(argv.all ? "all" : "dead");
+      if (count === 0) sayHint(context, await hint());
+      return count;
+    }
     const counts = await queue.counts();
     const states = argv.all ? STATES : (["dead"] as const);
     const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
     throw new CliError(
       "NOT_CONFIRMED",
       EXIT.usage,
-      `nothing was changed: add --yes to remove the jobs (${jobs})`,
+      hinted(`nothing was changed: add --yes to remove the jobs (${jobs})`, await hint()),
     );
   });
   if (argv.json) sayJson(context, { removed });

@@ -1,12 +1,14 @@
 import { recordsOfKey, streamOfKey } from "@raftkv/client";
 import type { Client, KeyValue, StreamInfo } from "@raftkv/client";
-import { chunksOf, countOrdinary, isIn, streamsIn } from "../commands/kv/chunks.js";
+import { chunksOf, countOrdinary, streamsIn } from "../commands/kv/chunks.js";
 import type { Span } from "../commands/kv/chunks.js";
 import { endLine, entryLine, headLine } from "../export-format.js";
 import { Lifetimes } from "./lifetimes.js";
 import { recordLine, streamLine } from "./stream-lines.js";
 
 const PAGE_KEYS = 1000;
+
+type Chunks = ReturnType<typeof chunksOf>;
 
 /** Produces the export of a key span at one revision, including the streams whose names are in the span. */
 export class ExportLines {
@@ -43,36 +45,71 @@ export class ExportLines {
     this.revision = revision;
     this.total = streams.reduce((sum, { first, next }) => sum + next - first, keys);
     let text = headLine(revision, keys, streams.length > 0 || !lifetimes.isEmpty);
-    for await (const { entries } of client.rangePages<Uint8Array>(withChunks(span, streams), {
-      revision,
-      pageSize: PAGE_KEYS,
-      timeoutMs,
-    })) {
-      for (const kv of entries) text += this.#chunkLines(kv) ?? this.#keyLine(kv, lifetimes);
+    // The keys come first, so that an import has written a consumer's position before the consumer sees any record.
+    const pastChunks = (key: Buffer) => {
+      const info = this.#streamOf(key)?.info;
+      return info === undefined ? null : chunksOf(info.name).end;
+    };
+    for await (const entries of this.#read(span, pastChunks)) {
+      for (const kv of entries) text += this.#keyLine(kv, lifetimes);
       yield text;
       text = "";
     }
+    const chunks = streams.map(({ name }) => chunksOf(name));
+    let at = 0;
+    const nextChunks = (key: Buffer) => {
+      while (at < chunks.length - 1 && key.compare((chunks[at] as Chunks).end) >= 0) at += 1;
+      return (chunks[at] as Chunks).start;
+    };
+    const [first, last] = [chunks[0], chunks.at(-1)];
+    if (first !== undefined && last !== undefined)
+      for await (const entries of this.#read({ start: first.start, end: last.end }, nextChunks))
+        yield entries.map((kv) => this.#chunkLines(kv)).join("");
     for (const stream of this.#streams.values()) text += this.#begin(stream, stream.info.first);
     yield text + endLine(this.counts.keys, this.counts);
   }
 
+  /** Reads a span page by page. `skipTo` may name a later key to go on at, given the last key of a page. */
+  async *#read(span: Span, skipTo: (last: Buffer) => Buffer | null) {
+    const options = { revision: this.revision, limit: PAGE_KEYS, timeoutMs: this.#timeoutMs };
+    for (let { start } = span; span.end === null || Buffer.compare(start, span.end) < 0;) {
+      // Only the first page is taken, because a node may end it early to keep its reply small.
+      const page = (await this.#client.rangePages<Uint8Array>({ start, end: span.end }, options).next())
+        .value;
+      const last = page?.entries.at(-1);
+      if (page === undefined || last === undefined) return;
+      yield page.entries;
+      if (!page.more) return;
+      const [next, later] = [Buffer.concat([last.key, Buffer.of(0)]), skipTo(Buffer.from(last.key))];
+      start = later !== null && later.compare(next) > 0 ? later : next;
+    }
+  }
+
+  #streamOf(key: Uint8Array) {
+    const name = streamOfKey(key);
+    return name === null ? undefined : this.#streams.get(nameOf(name));
+  }
+
+  /** Returns the line of an ordinary key, and nothing for a chunk, a key that holds a stream's records. */
   #keyLine(kv: KeyValue<Uint8Array>, lifetimes: Lifetimes): string {
+    if (this.#streamOf(kv.key) !== undefined) return "";
+    // A chunk of an unknown stream is not exported: the stream was deleted, and its chunks have not been removed yet.
+    // The header has already counted it as a key, so the end line corrects that count with `leftOut`.
+    if (recordsOfKey(kv) !== null) {
+      this.counts.leftOut += 1;
+      return "";
+    }
     this.counts.keys += 1;
     if (kv.lease !== 0) this.withLease += 1;
     return entryLine(kv, lifetimes.remainingMs(kv));
   }
 
-  /** Returns the record lines for a chunk, a key that holds a stream's records. Returns null for an ordinary key. */
-  #chunkLines(kv: KeyValue<Uint8Array>): string | null {
-    const records = recordsOfKey(kv);
-    const name = streamOfKey(kv.key);
-    if (records === null || name === null) return null;
-    const stream = this.#streams.get(nameOf(name));
-    // If the stream is unknown, it was deleted and its chunks have not been removed yet. Such a chunk is not exported.
-    // The header has already counted it as a key, so the end line corrects that count with `leftOut`.
-    if (stream === undefined) this.counts.leftOut += 1;
-    const kept = records.filter(({ seq }) => seq >= (stream?.info.first ?? Infinity));
-    if (stream === undefined || kept[0] === undefined) return "";
+  /** Returns the record lines of a chunk, and nothing for any other key. */
+  #chunkLines(kv: KeyValue<Uint8Array>): string {
+    const stream = this.#streamOf(kv.key);
+    if (stream === undefined) return "";
+    const kept = recordsOfKey(kv)?.filter(({ seq }) => seq >= stream.info.first) ?? [];
+    if (kept[0] === undefined) return "";
     this.counts.records += kept.length;
     return this.#begin(stream, kept[0].seq) + kept.map(recordLine).join("");
   }
@@ -83,17 +120,6 @@ export class ExportLines {
     this.counts.streams += 1;
     return streamLine(stream.info, first);
   }
-}
-
-/**
- * Extends the end of the span, if necessary, to include the last stream's chunks. The chunks are the keys that hold a
- * stream's records, and they sort just after the stream's name.
- */
-function withChunks(span: Span, streams: readonly StreamInfo<Uint8Array>[]): Span {
-  const last = streams.at(-1);
-  if (last === undefined) return span;
-  const { end } = chunksOf(last.name);
-  return isIn(span, end) ? span : { start: span.start, end };
 }
 
 function nameOf(name: Uint8Array): string {

@@ -15,6 +15,10 @@ export interface KeyChange {
   /** The combined size of the key and the value. */
   readonly bytes: number;
   readonly line?: number;
+  /** The number of operations and compares in a nested transaction. The default is 1. */
+  readonly weight?: number;
+  /** Is called if the operation is a nested transaction whose compares have failed. */
+  readonly onSkipped?: () => void;
 }
 
 export interface KeyBatchesOptions extends Pick<AppenderOptions, "pipelineSize" | "batchTimeoutMs"> {
@@ -37,6 +41,7 @@ export class KeyBatches {
   readonly #keys = new Set<string>();
   #changes: KeyChange[] = [];
   #bytes = 0;
+  #weight = 0;
   #failed: { readonly error: RaftKvError; readonly changes: readonly KeyChange[] } | null = null;
   #named: Promise<RaftKvError> | null = null;
 
@@ -49,11 +54,13 @@ export class KeyBatches {
 
   async add(change: KeyChange): Promise<void> {
     const name = change.key.toString("latin1");
-    const isFull = this.#changes.length === this.#keysMax || this.#bytes + change.bytes > BATCH_BYTES;
+    const { weight = 1 } = change;
+    const isFull = this.#weight + weight > this.#keysMax || this.#bytes + change.bytes > BATCH_BYTES;
     if (isFull || this.#keys.has(name)) await this.endTransaction();
     this.#changes.push(change);
     this.#keys.add(name);
     this.#bytes += change.bytes;
+    this.#weight += weight;
   }
 
   /** Sends the current batch, so that the next change gets a later revision. */
@@ -63,12 +70,15 @@ export class KeyBatches {
       this.#changes = [];
       this.#keys.clear();
       this.#bytes = 0;
+      this.#weight = 0;
       this.transactions += 1;
       const operations = changes.map(({ operation }) => operation);
       await this.#appender
         .append(operations, (result, error) => {
           if (error !== null) this.#failed ??= { error, changes };
           else if (result !== null) this.#onRevision?.(result.revision);
+          for (const [at, one] of result?.results.entries() ?? [])
+            if (one.kind === "txn" && !one.succeeded) changes[at]?.onSkipped?.();
         })
         .catch(async (error: unknown) => {
           // An earlier batch may still fail, and its error would be the root cause.

@@ -39,6 +39,25 @@ describe("raftkv queue", () => {
     expect(await must("queue list --namespace shop/")).to.match(/\nshipping +1 +0 +0 +0\n$/);
   });
 
+  it("names the namespaces that have a queue on standard error, and leaves the output as it is", async () => {
+    await must("queue add sms 1 --namespace eu/shop:");
+    for (const line of [
+      "list",
+      "show sms",
+      "retry sms --all",
+      "purge sms --yes",
+      "show sms --namespace eu/",
+    ]) {
+      const { code, err, out } = await run(`queue ${line} --json`.split(" "));
+      expect([code, out.includes("eu/shop:")], line).to.deep.equal([0, false]);
+      expect(err, line).to.match(/^hint: .*with --namespace "eu\/shop:"/);
+    }
+    expect(await refused("queue retry sms 7")).to.equal("1 JOB_NOT_FOUND");
+    expect((await run("queue retry sms 7".split(" "))).err).to.contain('--namespace "eu/shop:"');
+    expect((await run("queue show sms --namespace eu/shop:".split(" "))).err).to.equal("");
+    expect((await run("queue add sms 1".split(" "))).err).to.contain('--namespace "eu/shop:"');
+  });
+
   it("shows, retries and purges dead jobs, and purges only with --yes", async () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);

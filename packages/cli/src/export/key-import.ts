@@ -1,0 +1,62 @@
+import type { Client } from "@raftkv/client";
+import { queueOfTimeStream } from "@raftkv/client/internal";
+import type { ExportEntry } from "../input/export-reader.js";
+import { JobImport } from "./job-import.js";
+import type { KeyBatches } from "./key-batches.js";
+import { changeOf, ifAbsent } from "./key-changes.js";
+import { naming, quoted } from "./naming.js";
+import type { StreamLine } from "./stream-lines.js";
+
+/** The key that names the records of a stream over HTTP, and its value (docs/reference/http-streams.md). */
+const HTTP_PATH = { key: "http-streams/paths/", value: /^\{"id":"([0-9a-f]{32})",/ };
+
+/** Imports keys. What the libraries store in several keys is written so that running programs never see a part of it. */
+export class KeyImport {
+  readonly #client: Client;
+  readonly #batches: KeyBatches;
+  readonly #jobs: JobImport;
+  /** The paths of streams over HTTP, which are written last. */
+  readonly #paths: ExportEntry[] = [];
+
+  constructor(client: Client, batches: KeyBatches, warn: (text: string) => void) {
+    this.#client = client;
+    this.#batches = batches;
+    this.#jobs = new JobImport(batches, warn);
+  }
+
+  async add(entry: ExportEntry): Promise<void> {
+    const { key, value } = entry;
+    if (key.includes("/v1/") && (await this.#jobs.add(entry))) return;
+    const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
+    if (id === undefined) return this.#batches.add(changeOf(entry));
+    // An expired path hides the stream from requests, and still keeps a sweeper from deleting its records as garbage.
+    const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
+    this.#paths.push(entry);
+    await this.#batches.add(ifAbsent([key], [{ ...entry, value: Buffer.from(JSON.stringify(expired)) }]));
+  }
+
+  /** Writes the keys that came before a stream. Resolves with false if the stream's records must not be imported. */
+  async prepareFor({ name }: StreamLine): Promise<boolean> {
+    await this.flush();
+    if (queueOfTimeStream(name.toString("latin1")) === null) return true;
+    // These records only told another cluster's time. The stream itself is how the queue is found.
+    await this.#client
+      .stream(name)
+      .create()
+      .catch((error: unknown) => {
+        throw naming(`the stream ${quoted(name)}`, error);
+      });
+    return false;
+  }
+
+  /** Resolves when the keys are durable, except those that wait for a later part of the export. */
+  flush(): Promise<void> {
+    return this.#batches.flush();
+  }
+
+  /** Must be called when the whole export has been read, and its streams are durable. */
+  async end(): Promise<void> {
+    for (const path of this.#paths) await this.#batches.add(changeOf(path));
+    await this.#jobs.end();
+  }
+}

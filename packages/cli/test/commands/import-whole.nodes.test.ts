@@ -1,0 +1,87 @@
+import { connect } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { expect } from "chai";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+
+describe("an import keeps whole what the libraries store in several keys", () => {
+  const { must, node, run } = commandsOnOneNode();
+  const connected = async (): Promise<Client> => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    return client;
+  };
+  /** Exports a prefix under another name, which stands for another cluster. */
+  const moved = async (from: string, to: string): Promise<{ input: Buffer }> => ({
+    input: Buffer.from((await must(`export ${from} --prefix`)).replaceAll(`"${from}`, `"${to}`)),
+  });
+
+  it("gives running workers each job once with its data, and frees the ids (C15)", async () => {
+    const client = await connected();
+    const [old, now] = [client.namespace("a/").queue("sync"), client.namespace("b/").queue("sync")];
+    const padding = "x".repeat(2_000);
+    const ids = Array.from({ length: 600 }, (_, at) => at);
+    const add = (at: number) =>
+      old.add(
+        { at, padding: at % 3 === 0 ? padding : "" },
+        { attempts: 1, id: at % 2 ? `ü${at}` : undefined },
+      );
+    await Promise.all(ids.map(add));
+    await client.put("a/queues/sync/v1/claim/0123456789abcdef/1", "gone 1");
+    // The target's time stream has other records than the source's.
+    await now.add({ at: -1 });
+    const runs: number[] = [];
+    const worker = now.work(({ data }) => runs.push((data as { at: number }).at), { concurrency: 64 });
+    await must("import --batch 10", await moved("a/", "b/"));
+    await until("all jobs have run", () => runs.length > ids.length);
+    await worker.close();
+    expect(runs.toSorted((one, other) => one - other)).to.deep.equal([-1, ...ids]);
+    expect((await client.getRange({ prefix: "b/" }, { skipStreams: true })).entries).to.deep.equal([]);
+  });
+
+  it("keeps dead and delayed jobs, and leaves a job alone whose id the queue has", async () => {
+    const client = await connected();
+    const [old, now] = [client.namespace("c/").queue("mail"), client.namespace("d/").queue("mail")];
+    await old.add("x".repeat(2_000), { id: "dead", attempts: 1 });
+    const failing = old.work(() => Promise.reject(new Error("no")), { onError: () => {} });
+    await until("the job is dead", async () => (await old.counts()).dead === 1);
+    await failing.close();
+    await old.add("later", { delayMs: 3_600_000 });
+    await old.add("old", { id: "both" });
+    await now.add("new", { id: "both" });
+    const world = await moved("c/", "d/");
+    expect((await run(["import"], world)).err).to.match(/left out 1 job whose id .* "both"/);
+    expect((await run(["import"], world)).err).to.contain("left out 3 jobs");
+    expect(await now.counts()).to.deep.equal({ waiting: 1, delayed: 1, active: 0, dead: 1 });
+    expect([await now.remove("both"), await now.retry("dead")]).to.deep.equal([true, true]);
+  });
+
+  it("writes a consumer's position before its stream, and shows an HTTP stream only after its records", async () => {
+    const client = await connected();
+    const id = "0123456789abcdef".repeat(2);
+    const path = JSON.stringify({
+      id,
+      contentType: "text/plain",
+      ttlSeconds: null,
+      expiresAt: null,
+      closed: false,
+    });
+    await client.put("e/http-streams/paths/chat", path);
+    await client.stream(`e/http-streams/records/${id}`).append([{ body: "one" }]);
+    await client.put("e/position", "1");
+    const { revision } = await client.put("mark", "");
+    await must("import", await moved("e/", "f/"));
+    const seen: string[] = [];
+    for await (const { key, kv } of client.watch({ prefix: "f/" }, { fromRevision: revision })) {
+      seen.push(
+        key.includes("/paths/")
+          ? kv?.text() === path
+            ? "path"
+            : "hidden path"
+          : (/records|position/.exec(key)?.[0] ?? key),
+      );
+      if (seen.includes("path")) break;
+    }
+    expect(seen).to.deep.equal(["hidden path", "position", "records", "path"]);
+  });
+});
