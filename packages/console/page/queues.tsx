@@ -12,19 +12,31 @@ const STATES = { Waiting: "waiting", Active: "active", Delayed: "delayed", Dead:
 /** These reads pass the deleted keys of all finished jobs that the history still holds. */
 const POLLING = { everyMs: 4_000, isCostly: true };
 
-export function Queues({ params: { from = "", name, namespace = "" } }: { params: Params }) {
+export function Queues({ params: { after = "", from = "", name, namespace = "" } }: { params: Params }) {
   return name === undefined ? (
-    <QueueList namespace={namespace} from={from} />
+    <QueueList namespace={namespace} from={from} after={after} />
   ) : (
     <Queue key={namespace + name} namespace={namespace} name={name} from={from} />
   );
 }
 
-function QueueList({ from, namespace }: { namespace: string; from: string }) {
+/** A page begins at the key `from` in one namespace, or behind the time stream `after` among the other namespaces. */
+interface Place {
+  readonly namespace: string;
+  readonly from: string;
+  readonly after: string;
+}
+
+interface QueuePage {
+  readonly queues: readonly { readonly namespace: string; readonly name: string }[];
+  readonly next: Params | null;
+}
+
+function QueueList({ after, from, namespace }: Place) {
   const { isRoot } = useSession();
-  const loaded = useLoad<Result<"queues">>(
-    [namespace, from],
-    (signal) => queuesFrom(namespace, from, signal),
+  const loaded = useLoad<QueuePage>(
+    [namespace, from, after],
+    (signal) => queuesAt({ namespace, from, after }, signal),
     10_000,
     true,
   );
@@ -48,29 +60,42 @@ function QueueList({ from, namespace }: { namespace: string; from: string }) {
   return (
     <Panel title="Queues" actions={chooser}>
       <Await of={loaded}>
-        {({ names, next }) => (
+        {({ next, queues }) => (
           <>
-            {names.length === 0 ? (
+            {queues.length === 0 ? (
               <Empty>
                 No queue {isRoot ? "" : "that you may read "}was found. To add a job:{" "}
                 <Command>raftkv queue add mail 42</Command>
               </Empty>
             ) : (
               <Table headings={["Name", ...headings]}>
-                {names.map((name) => (
-                  <QueueRow key={name} namespace={namespace} name={name} />
+                {queues.map((queue) => (
+                  <QueueRow key={`${queue.namespace}/${queue.name}`} {...queue} />
                 ))}
               </Table>
             )}
             <Pager
-              first={from === "" ? null : hrefOf("queues", { namespace })}
-              next={next === null ? null : hrefOf("queues", { namespace, from: next })}
+              first={from + after === "" ? null : hrefOf("queues", { namespace })}
+              next={next === null ? null : hrefOf("queues", next)}
             />
           </>
         )}
       </Await>
     </Panel>
   );
+}
+
+/** Without a chosen namespace, the queues of all namespaces follow those that have none. */
+async function queuesAt({ after, from, namespace }: Place, signal: AbortSignal): Promise<QueuePage> {
+  const own = after === "" ? await queuesFrom(namespace, from, signal) : { names: [], next: null };
+  const queues = own.names.map((name) => ({ namespace, name }));
+  if (own.next !== null) return { queues, next: { namespace, from: own.next } };
+  if (namespace !== "") return { queues, next: null };
+  const others = await call("namespacedQueues", { after }, signal);
+  return {
+    queues: [...queues, ...others.queues],
+    next: others.next === null ? null : { after: others.next },
+  };
 }
 
 /** A call may run out of time among deleted keys before it has filled a page. */
@@ -93,12 +118,26 @@ function useCounts(namespace: string, name: string) {
   return { counts, reload };
 }
 
+function QueueName({ name, namespace }: { namespace: string; name: string }) {
+  return (
+    <>
+      <Text bytes={name} />
+      {namespace !== "" && (
+        <span class="muted">
+          {" in "}
+          <Text bytes={namespace} />
+        </span>
+      )}
+    </>
+  );
+}
+
 function QueueRow({ name, namespace }: { namespace: string; name: string }) {
   return (
     <tr>
       <td class="mono">
         <a class="clamped" href={hrefOf("queues", { namespace, name })}>
-          <Text bytes={name} />
+          <QueueName namespace={namespace} name={name} />
         </a>
       </td>
       {useCounts(namespace, name).counts.map(([title, count]) => (
@@ -120,9 +159,9 @@ function Queue({ from, name, namespace }: { namespace: string; name: string; fro
     run(() => call("retryJob", { namespace, name, id }).finally(() => (loaded.reload(), reload())));
   const title = (
     <span class="path">
-      <a href={hrefOf("queues", { namespace })}>Queues</a>
+      <a href={hrefOf("queues", {})}>Queues</a>
       <span class="mono">
-        <Text bytes={name} />
+        <QueueName namespace={namespace} name={name} />
       </span>
     </span>
   );

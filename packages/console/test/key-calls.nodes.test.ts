@@ -202,6 +202,7 @@ describe("the console's calls for keys", () => {
       await call("exportPage", { ...all, revision: 0 }),
       await call("streams", { prefix: "", after: "" }),
       await call("queues", { namespace: "", from: "" }),
+      await call("namespacedQueues", { after: "" }),
       await call("leases", { from: 0 }),
       await call("locks", { from: 0 }),
       await call("users", {}),

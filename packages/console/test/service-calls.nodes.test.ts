@@ -89,6 +89,10 @@ describe("the console's calls for streams, queues and locks", () => {
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
     await until("a job is active", async () => (await mail.counts()).active === 1);
     expect((await call("queues", { namespace: "shop/", from: "" })).names).to.deep.equal(["mail", "mail2"]);
+    expect(await call("namespacedQueues", { after: "" })).to.deep.equal({
+      queues: ["mail", "mail2"].map((name) => ({ namespace: "shop/", name })),
+      next: null,
+    });
     const counts = Object.entries(await call("queueCounts", { namespace: "shop/", name: "mail" })).map(
       ([state, { count }]) => [state, count],
     );

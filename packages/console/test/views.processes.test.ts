@@ -198,12 +198,13 @@ describeInBrowser("the console's views", () => {
     await see(page, "early");
     await client.stream("log").append([{ body: "late" }]);
     await see(page, /^late$/);
-    const queue = client.queue("mail");
+    const queue = client.namespace("shop/").queue("mail");
     await queue.add(1, { attempts: 1 });
     let runs = 0;
     queue.work(() => ((runs += 1) === 1 ? Promise.reject(new Error("no luck")) : null), { onError() {} });
     await until("the job is dead", async () => (await queue.counts()).dead === 1);
-    await page.goto(urlOf(cluster, "#/queues?name=mail"));
+    await page.goto(urlOf(cluster, "#/queues"));
+    await page.getByRole("link", { name: "mail in shop/" }).click();
     await press(page, "Retry");
     await see(page, "No job has used up its attempts");
     await until("the job has run again", () => runs === 2);

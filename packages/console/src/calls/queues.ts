@@ -1,5 +1,6 @@
 // These calls read the stored layout of the client's work queues (docs/reference/queues.md).
 import { randomBytes } from "node:crypto";
+import { queueOfTimeStream } from "@raftkv/client/internal";
 import {
   Layout,
   QUEUES_PREFIX,
@@ -46,6 +47,28 @@ const queues = defineCall({
         scan.moveTo(prefixRange(Buffer.from(root, "latin1")).end);
       }
       return { names, next: scan.cursor };
+    }),
+});
+
+/** Lists the queues of all namespaces but the empty one. It reads no key, because the names of streams are in memory. */
+const namespacedQueues = defineCall({
+  kind: "read",
+  takes: { after: "place" },
+  run: (visitor, { after }) =>
+    visitor.read("login", ({ machine, rights }) => {
+      const queueOf = (stream: Uint8Array) => queueOfTimeStream(byteString(stream));
+      const { more, streams } = machine.streams.list({
+        prefix: Buffer.alloc(0),
+        after: after.length === 0 ? null : after,
+        limit: PAGE,
+        isShown: (stream) =>
+          (queueOf(stream)?.namespace ?? "") !== "" && rights.toReadStream(stream) === null,
+      });
+      const last = more ? streams.at(-1) : undefined;
+      return {
+        queues: streams.flatMap(({ name }) => queueOf(name) ?? []),
+        next: last === undefined ? null : byteString(last.name),
+      };
     }),
 });
 
@@ -189,4 +212,4 @@ function rangeOf(start: string, end: string): KeyRange {
   return { start: Buffer.from(start), end: Buffer.from(end) };
 }
 
-export const QUEUE_CALLS = { queues, queueCounts, deadJobs, retryJob };
+export const QUEUE_CALLS = { queues, namespacedQueues, queueCounts, deadJobs, retryJob };

@@ -1,3 +1,4 @@
+import { queueOfTimeStream } from "@raftkv/client/internal";
 import { chunkKey, chunkRange, decodeChunk, parseChunkKey, singleKey } from "@raftkv/protocol";
 import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
@@ -11,9 +12,6 @@ const PREVIEW_BYTES = 200;
 const CHUNKS_BYTES = 2 * 1024 * 1024;
 /** A consumer's position is a short JSON object with this beginning (docs/reference/streams.md). */
 const POSITION = { start: Buffer.from('{"next":'), bytesMax: 512 };
-
-/** Every work queue has such a stream, whose empty records only tell its clients the time. */
-const QUEUE_CLOCK = /queues\/[^/]+\/v1\/time$/;
 
 interface StreamRecord extends StreamRecordBytes {
   readonly seq: number;
@@ -31,8 +29,9 @@ const streams = defineCall({
   takes: { prefix: "place", after: "place" },
   run: (visitor, { after, prefix }) =>
     visitor.read("login", ({ machine, rights }) => {
+      // The empty records of a work queue's time stream only tell its clients the time.
       const isShown = (name: Uint8Array): boolean =>
-        rights.toReadStream(name) === null && !QUEUE_CLOCK.test(byteString(name));
+        rights.toReadStream(name) === null && queueOfTimeStream(byteString(name)) === null;
       const page = machine.streams.list({
         prefix,
         after: after.length === 0 ? null : after,
