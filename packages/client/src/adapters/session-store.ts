@@ -9,25 +9,37 @@ import { checkArguments, digest, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 
 export interface SessionStoreOptions<Base extends object = object> extends AdapterOptions {
-  /** The module express-session. The store extends its `Store` class, which builds the library's session objects. */
-  readonly session: { readonly Store: abstract new () => Base };
+  /**
+   * The module express-session or @fastify/session. The store extends its `Store` class, which Fastify's types declare
+   * as an instance.
+   */
+  readonly session: { readonly Store: (abstract new () => Base) | { readonly destroy: unknown } };
   /** How long an unused session lasts if its cookie has no `maxAge`. Defaults to one day. */
   readonly ttlSeconds?: number;
 }
 
+/** @fastify/session keeps a session's id when it regenerates the session, and changes the generation in this field. */
+const METADATA = "__fastifySessionMetadata";
+
 interface SessionData {
   readonly cookie: { readonly originalMaxAge?: number | null; expires?: Date | string | null | undefined };
+  readonly [METADATA]?: { readonly generation: string };
 }
 
 type Done = (error?: unknown) => void;
 
-/** The methods that the store adds to express-session's `Store`. */
+/** The methods that the store adds to the library's `Store`. */
 export interface SessionStore {
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller knows the type of its sessions
   get<Data>(id: string, callback: (error: unknown, session?: Data | null) => void): void;
   set(id: string, session: SessionData, callback?: Done): void;
   touch(id: string, session: SessionData, callback?: Done): void;
   destroy(id: string, callback?: Done): void;
+}
+
+interface FastifySessionStore extends SessionStore {
+  /** @fastify/session saves with this method. It reports the code ENOENT if the stored session has another generation. */
+  compareAndSet(id: string, generation: string, session: SessionData, callback?: Done): void;
 }
 
 /** The stored version from which a session object was read, or as which it was last saved. */
@@ -43,15 +55,16 @@ const DAY_SECONDS = 86_400;
 /** express-session recomputes `originalMaxAge` from the clock, so the number drifts although nobody has changed it. */
 const DRIFT_MS_MAX = 1_000;
 
-/** Creates a store for express-session. @throws {RaftKvError} INVALID_ARGUMENT. */
+/** Creates a store for express-session or @fastify/session. @throws {RaftKvError} INVALID_ARGUMENT. */
 export function sessionStore<Base extends object>(
   client: Client,
   options: SessionStoreOptions<Base>,
-): Base & SessionStore {
+): Base & FastifySessionStore {
   const prefix = checkArguments("sessionStore", client, options, OPTIONS);
   const Store: unknown = (options.session as Partial<typeof options.session> | undefined)?.Store;
   if (typeof Store !== "function") {
-    const message = "sessionStore() needs the module express-session, as in { prefix, session }";
+    const message =
+      "sessionStore() needs the module express-session or @fastify/session, as in { prefix, session }";
     throw new RaftKvError("INVALID_ARGUMENT", message);
   }
   const sessions = new Sessions(client, prefix, toTtlMs(options.ttlSeconds ?? DAY_SECONDS));
@@ -74,8 +87,11 @@ export function sessionStore<Base extends object>(
     destroy(id: string, callback?: Done): void {
       report(sessions.destroy(id), callback);
     }
+    compareAndSet(id: string, generation: string, session: SessionData, callback?: Done): void {
+      report(sessions.compareAndSet(id, generation, session), callback);
+    }
   }
-  return new RaftKvStore() as object as Base & SessionStore;
+  return new RaftKvStore() as object as Base & FastifySessionStore;
 }
 
 function report(work: Promise<unknown>, listener?: (error: unknown, result?: unknown) => void): void {
@@ -112,7 +128,11 @@ class Sessions {
     }
     const session = decode(kv);
     // A touch renews only the key's TTL, so the stored date may be out of date.
-    if (session.cookie?.expires && life.remainingMs !== null)
+    if (
+      session.cookie?.expires &&
+      typeof session.cookie.originalMaxAge === "number" &&
+      life.remainingMs !== null
+    )
       session.cookie.expires = new Date(Date.now() + life.remainingMs).toISOString();
     this.#setOrigin(session, kv, this.#lifetimeMsOf(session));
     return session;
@@ -122,7 +142,7 @@ class Sessions {
     const key = this.#keyOf(id);
     const origin = this.#originOf(session, key);
     const lifetimeMs = this.#lifetimeMsOf(session);
-    const write = put(key, encodeJson(session, null), { ttlSeconds: toTtlSeconds(lifetimeMs) });
+    const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(lifetimeMs) });
     const { results } = await this.#client
       .txn<string>()
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
@@ -130,6 +150,28 @@ class Sessions {
       .commit();
     const stored = results[1]?.kind === "get" ? results[1].kv : null;
     if (stored !== null) this.#setOrigin(session, stored, lifetimeMs);
+  }
+
+  /** The cluster compares the start of the value, so the parallel requests of one session do not conflict. */
+  async compareAndSet(id: string, generation: string, session: SessionData): Promise<void> {
+    const key = this.#keyOf(id);
+    const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(this.#lifetimeMsOf(session)) });
+    const start = `{"${METADATA}":{"generation":${JSON.stringify(generation)}`;
+    let conditions = [compare(key).value.greaterThan(start), compare(key).value.lessThan(`${start}~`)];
+    for (;;) {
+      const { results, succeeded } = await this.#client
+        .txn<string>()
+        .if(...conditions)
+        .then(write)
+        .else(get(key))
+        .commit();
+      if (succeeded) return;
+      const kv = results[0]?.kind === "get" ? results[0].kv : null;
+      if (kv === null || (decode(kv)[METADATA]?.generation ?? id) !== generation)
+        throw Object.assign(new Error("the session has ended, or has been regenerated"), { code: "ENOENT" });
+      // An earlier release of raftkv or of the library has stored this session, with another start.
+      conditions = [compare(key).modRevision.equals(kv.modRevision)];
+    }
   }
 
   async touch(id: string, session: SessionData): Promise<void> {
@@ -195,6 +237,12 @@ class Sessions {
   #keyOf(id: string): string {
     return this.#prefix + digest(id);
   }
+}
+
+/** The generation comes first, where `compareAndSet` looks for it. */
+function encode(session: SessionData): ReturnType<typeof encodeJson> {
+  const metadata = session[METADATA];
+  return encodeJson(metadata === undefined ? session : { [METADATA]: metadata, ...session }, null);
 }
 
 function decode({ key, value }: KeyValue<string>): SessionData {

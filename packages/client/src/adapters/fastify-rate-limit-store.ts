@@ -1,0 +1,105 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { Client } from "../client.js";
+import { checkArguments } from "./common.js";
+import type { AdapterOptions } from "./common.js";
+import { RateLimitStore } from "./rate-limit-store.js";
+
+/** A function may compute any number of window lengths, so a limiter remembers only this many. */
+const WINDOW_LENGTHS_MAX = 100;
+
+/** These options of @fastify/rate-limit affect the store. */
+interface Limiter {
+  readonly max?: unknown;
+  readonly ban?: number;
+  readonly groupId?: string;
+  readonly continueExceeding?: boolean;
+  readonly exponentialBackoff?: boolean;
+  /** This is missing for the global limiter, and empty for one that `createRateLimit` or `rateLimit` has made. */
+  readonly routeInfo?: { readonly method?: string | string[]; readonly url?: string };
+}
+
+type Counted = (error: Error | null, result?: { current: number; ttl: number }) => void;
+
+/** The methods that @fastify/rate-limit calls. */
+interface FastifyStore {
+  incr(caller: string, callback: Counted, windowMs: number): void;
+  read(caller: string, callback: Counted, windowMs: number): void;
+  decr(caller: string, callback: Counted, windowMs: number): void;
+  child(limiter: object): FastifyStore;
+}
+
+/** Creates the class that @fastify/rate-limit takes as its `store`. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function fastifyRateLimitStore(
+  client: Client,
+  options: AdapterOptions,
+): new (limiter: object) => FastifyStore {
+  const prefix = checkArguments("fastifyRateLimitStore", client, options);
+
+  return class Store implements FastifyStore {
+    readonly #scope: string;
+    readonly #counters = new Map<number, RateLimitStore>();
+    /** Callers above this limit are refused from memory. It is null if each hit must be counted in the cluster. */
+    #limit: unknown;
+
+    constructor(limiter: Limiter) {
+      for (const name of ["continueExceeding", "exponentialBackoff"] as const) {
+        if (!limiter[name]) continue;
+        const message = `fastifyRateLimitStore() does not support ${name}, because its windows follow the clock`;
+        throw new RaftKvError("INVALID_ARGUMENT", message);
+      }
+      this.#scope = scopeOf(limiter);
+      // A ban depends on the number of refused requests.
+      this.#limit = (limiter.ban ?? -1) < 0 ? limiter.max : null;
+    }
+
+    incr(caller: string, callback: Counted, windowMs: number): void {
+      report(this.#countersOf(windowMs).increment(this.#scope + caller), callback);
+    }
+
+    read(caller: string, callback: Counted, windowMs: number): void {
+      report(this.#countersOf(windowMs).get(this.#scope + caller), callback);
+    }
+
+    decr(caller: string, callback: Counted, windowMs: number): void {
+      // A hit that may be taken back must have been counted in the cluster.
+      this.#limit = null;
+      const [counters, key] = [this.#countersOf(windowMs), this.#scope + caller];
+      report(
+        counters.decrement(key).then(() => counters.get(key)),
+        callback,
+      );
+    }
+
+    child(limiter: Limiter): FastifyStore {
+      return new Store(limiter);
+    }
+
+    #countersOf(windowMs: number): RateLimitStore {
+      let counters = this.#counters.get(windowMs);
+      if (counters === undefined) {
+        if (this.#counters.size === WINDOW_LENGTHS_MAX) this.#counters.clear();
+        this.#counters.set(windowMs, (counters = new RateLimitStore(client, prefix)));
+      }
+      counters.init({ windowMs, limit: this.#limit });
+      return counters;
+    }
+  };
+}
+
+/** Names a limiter in a way on which all copies agree, whatever the order in which they declare their routes. */
+function scopeOf({ groupId, max, routeInfo }: Limiter): string {
+  if (routeInfo === undefined) return "global\n";
+  if (groupId !== undefined) return `group ${groupId}\n`;
+  if (routeInfo.url === undefined) return `max ${typeof max === "number" ? max : "computed"}\n`;
+  return `${String(routeInfo.method)} ${routeInfo.url}\n`;
+}
+
+function report(work: ReturnType<RateLimitStore["get"]>, listener: Counted): void {
+  work.then(
+    (hits) => {
+      const ttl = hits === undefined ? 0 : Math.max(0, hits.resetTime.getTime() - Date.now());
+      listener(null, { current: hits?.totalHits ?? 0, ttl });
+    },
+    (error: Error) => listener(error),
+  );
+}
