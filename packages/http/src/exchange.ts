@@ -1,11 +1,10 @@
 // The protocol's code sees requests and replies in these forms, whichever kind of server delivers them.
-import type { IncomingMessage } from "node:http";
 
 export type ReplyHeaders = Readonly<Record<string, string>>;
 
 export interface Incoming {
   /** The server's own object, for `authorize`. */
-  readonly original: IncomingMessage | Request;
+  readonly original: object;
   readonly method: string;
   /** The path and query, still percent-encoded. */
   readonly target: string;
@@ -29,6 +28,7 @@ export interface Reply {
 export interface Responder {
   /** How long a reader of server-sent events may accept no data before its connection is cut. */
   readonly stallMs: number;
+  readonly isClosed: boolean;
   /** Never rejects. */
   respond(request: Incoming): Promise<Reply>;
 }

@@ -4,6 +4,7 @@ import type { Incoming, Reply, Responder } from "./exchange.js";
 import type { Settings } from "./options.js";
 import { Appends } from "./protocol/append.js";
 import { browserHeaders, checkOrigin, preflight } from "./protocol/browsers.js";
+import { reconnectInstead } from "./protocol/events.js";
 import { create, describe, remove } from "./protocol/lifecycle.js";
 import { read } from "./protocol/read.js";
 import { parseTarget } from "./protocol/target.js";
@@ -37,7 +38,9 @@ export class Handler implements Responder {
   }
 
   async respond(request: Incoming): Promise<Reply> {
-    const { body, headers, status } = await this.#route(request).catch(errorReply);
+    const { body, headers, status } = await this.#route(request).catch((error: unknown) =>
+      reconnectInstead(request, errorReply(error)),
+    );
     return {
       status,
       headers: { ...browserHeaders(request, this.#settings.origins), ...headers },
@@ -45,16 +48,22 @@ export class Handler implements Responder {
     };
   }
 
-  close(): Promise<void> {
+  get isClosed(): boolean {
+    return this.#pages.isClosed;
+  }
+
+  async close(): Promise<void> {
     this.#pages.close();
-    return this.#sweeper.close();
+    await Promise.all([this.#sweeper.close(), this.#appends.settled()]);
   }
 
   async #route(request: Incoming): Promise<Reply> {
     const { authorize, basePath, idleMs, origins } = this.#settings;
     const { method } = request;
-    if (this.#pages.isClosed) throw unavailable("CLOSED");
     if (method === "OPTIONS") return preflight(request, METHODS);
+    // The protocol's producer drops its messages after a 503, and an append needs nothing that `close` has ended.
+    const isProducer = method === "POST" && request.header("producer-id") !== null;
+    if (this.isClosed && !isProducer) throw unavailable("CLOSED");
     if (!METHODS.includes(method)) {
       const allow = [...METHODS, "OPTIONS"].join(", ");
       throw new HttpError(405, "METHOD_NOT_ALLOWED", `the allowed methods are ${allow}`, { allow });

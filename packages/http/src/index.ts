@@ -4,18 +4,21 @@ import type { Client } from "@raftkv/client";
 import { Handler } from "./handler.js";
 import { toSettings } from "./options.js";
 import type { DurableStreamsOptions } from "./options.js";
+import { fastifyPlugin } from "./transport/fastify.js";
 import { serveFetch } from "./transport/fetch.js";
 import { serveNode } from "./transport/node.js";
 
 export type { DurableStreamsOptions, StreamAccess } from "./options.js";
 
-/** A request handler in two forms. Both are bound, so they can be passed around on their own. */
+/** A request handler in three forms. All are bound, so they can be passed around on their own. */
 export interface DurableStreams extends AsyncDisposable {
   /** The handler for node:http and Express. It must run before any body parser. */
   readonly node: (request: IncomingMessage, response: ServerResponse) => void;
   /** The handler for servers that turn a Request into a Response, such as Hono and Next.js. */
   readonly fetch: (request: Request) => Promise<Response>;
-  /** Ends the live reads, stops sweeping, and answers later requests with 503. The client stays open. */
+  /** The plugin for Fastify's `register`. It serves every path below its prefix, and closes the handler with the app. */
+  readonly fastify: (instance: object) => Promise<void>;
+  /** Ends the live reads and stops sweeping. Later requests get 503, except a producer's appends. The client stays open. */
   close(): Promise<void>;
 }
 
@@ -23,7 +26,10 @@ export interface DurableStreams extends AsyncDisposable {
  * Serves the Durable Streams protocol. All state is in the cluster, so any number of handlers can serve the same streams.
  * @throws {RaftKvError} INVALID_ARGUMENT.
  */
-export function durableStreams(client: Client, options: DurableStreamsOptions): DurableStreams {
+export function durableStreams<Original = IncomingMessage | Request>(
+  client: Client,
+  options: DurableStreamsOptions<Original>,
+): DurableStreams {
   if (typeof (client as Partial<Client> | null)?.namespace !== "function")
     throw new RaftKvError(
       "INVALID_ARGUMENT",
@@ -35,6 +41,7 @@ export function durableStreams(client: Client, options: DurableStreamsOptions): 
   return {
     node: (request, response) => void serveNode(handler, request, response),
     fetch: (request) => serveFetch(handler, request),
+    fastify: fastifyPlugin(handler, close),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -9,9 +9,9 @@ export interface StreamAccess {
   readonly writes: boolean;
 }
 
-export interface DurableStreamsOptions {
+export interface DurableStreamsOptions<Original = IncomingMessage | Request> {
   /** Returns true to allow a request. Any other result gives 403. `request` is the object that the handler was given. */
-  authorize(this: void, request: IncomingMessage | Request, access: StreamAccess): boolean | Promise<boolean>;
+  authorize(this: void, request: Original, access: StreamAccess): boolean | Promise<boolean>;
   /** The part of the URL's path that precedes a stream's path, including Express's mount path. Defaults to `/`. */
   readonly basePath?: string;
   /** Other origins whose pages may use the streams, such as `https://app.example.com`. */
@@ -21,14 +21,14 @@ export interface DurableStreamsOptions {
 }
 
 /** The validated options. `basePath` ends with a slash. */
-export type Settings = Required<DurableStreamsOptions>;
+export type Settings = Required<DurableStreamsOptions<unknown>>;
 
 const NAMES = ["authorize", "basePath", "origins", "idleMs"];
 const IDLE_MS = 15_000;
 const IDLE_MS_MAX = 3_600_000;
 
 /** @throws {RaftKvError} INVALID_ARGUMENT. */
-export function toSettings(options: DurableStreamsOptions): Settings {
+export function toSettings(options: DurableStreamsOptions<unknown>): Settings {
   if (typeof (options as DurableStreamsOptions | undefined)?.authorize !== "function")
     throw invalid("durableStreams() needs the option authorize; to allow every request, pass () => true");
   const unknown = Object.keys(options).find((name) => !NAMES.includes(name));
@@ -41,12 +41,19 @@ export function toSettings(options: DurableStreamsOptions): Settings {
     );
   if (!Array.isArray(origins)) throw invalid("origins must be an array");
   for (const origin of origins as readonly string[]) {
-    if (!URL.canParse(origin) || new URL(origin).origin !== origin)
+    if (!isOrigin(origin))
       throw invalid(`${JSON.stringify(origin)} is not an origin: expected the form https://app.example.com`);
   }
   if (!Number.isInteger(idleMs) || idleMs < 1 || idleMs > IDLE_MS_MAX)
     throw invalid(`idleMs is ${String(idleMs)}: expected a whole number from 1 to ${IDLE_MS_MAX}`);
   return { authorize, basePath: basePath.replace(/\/?$/, "/"), origins: [...origins], idleMs };
+}
+
+/** `URL.origin` is "null" for the scheme of an app or an extension, although their pages send `capacitor://localhost` or alike. */
+function isOrigin(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const { host, protocol } = new URL(text);
+  return host !== "" && text === `${protocol}//${host}`;
 }
 
 function invalid(message: string): RaftKvError {

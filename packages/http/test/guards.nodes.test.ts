@@ -24,6 +24,9 @@ describe("the guards of streams over HTTP", () => {
       { basePath: "s" },
       { origins: ["*"] },
       { origins: ["null"] },
+      { origins: ["file://"] },
+      { origins: ["capacitor://localhost/"] },
+      { origins: ["https://app.test:443"] },
       { idleMs: 0 },
     ];
     for (const options of [undefined, {}, ...wrong.map((fields) => ({ authorize, ...fields }))]) {
@@ -104,7 +107,7 @@ describe("the guards of streams over HTTP", () => {
   });
 
   it("serves the pages of its own and of named origins, and no others", async () => {
-    const site = new Site(node.client, { origins: ["https://app.test"] });
+    const site = new Site(node.client, { origins: ["https://app.test", "capacitor://localhost"] });
     await site.send("PUT", "log", TEXT);
     const cases: [Record<string, string>, number, string | null][] = [
       [{ origin: "http://localhost" }, 204, null],
@@ -112,6 +115,7 @@ describe("the guards of streams over HTTP", () => {
       [{ origin: "https://app.test", "sec-fetch-site": "cross-site" }, 204, "https://app.test"],
       [{ origin: "https://app.test.other.test" }, 403, null],
       [{ origin: "http://localhost:81", "sec-fetch-site": "same-site" }, 403, null],
+      [{ origin: "capacitor://localhost" }, 204, "capacitor://localhost"],
       [{ origin: "null" }, 403, null],
       [{ "sec-fetch-site": "cross-site", "sec-fetch-mode": "navigate" }, 403, null],
     ];
@@ -125,7 +129,13 @@ describe("the guards of streams over HTTP", () => {
         allowed,
       ]);
     }
-    expect(await site.text("log")).to.equal("xxx");
+    expect(await site.text("log")).to.equal("xxxx");
+  });
+
+  it("names the Host header if a proxy may have replaced it", async () => {
+    const headers = { origin: "http://app.test:8080", host: "127.0.0.1:3000" };
+    const response = await new Site(node.client).send("PUT", "log", headers);
+    expect(await response.text()).to.match(/FOREIGN_ORIGIN.*app\.test:8080.*Host header 127\.0\.0\.1:3000/);
   });
 
   it("works below a mount path and after a raw body parser, and names any other parser as the fault", async () => {

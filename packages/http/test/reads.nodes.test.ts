@@ -163,6 +163,17 @@ describe("reads of streams over HTTP", () => {
     expect(responses.map(({ writableEnded }) => writableEnded)).to.deep.equal([false]);
   });
 
+  it("tells an EventSource when to reconnect, also in place of a 503", async () => {
+    const site = new Site(node.client);
+    const end = offsetOf(await site.send("PUT", "log", { ...TEXT, ...CLOSE }, "a"));
+    expect((await site.follow("log")).raw).to.match(/^retry: 250\n\nevent: data/);
+    expect((await site.follow("log", end)).raw).to.match(/^retry: 3000\n\nevent: control/);
+    await site.streams.close();
+    const again = { accept: "text/event-stream", "last-event-id": end };
+    const response = await site.send("GET", "log?live=sse&offset=-1", again);
+    expect([response.status, await response.text()]).to.deep.equal([200, "retry: 1000\n\n"]);
+  });
+
   it("ends live reads on close(), and then answers 503", async () => {
     const site = new Site(node.client, { idleMs: 3_600_000 });
     await site.send("PUT", "log", TEXT);

@@ -104,6 +104,44 @@ describe("writes to streams over HTTP", () => {
     expect(await site.text("log")).to.equal("0123");
   });
 
+  it("lets a producer repeat a request that has overtaken the first one of its epoch", async () => {
+    const [one, other] = [new Site(node.client), new Site(node.client)];
+    await one.send("PUT", "log", TEXT);
+    await one.send("POST", "log", producer(0, 0), "old ");
+    for (const seq of [1, 4]) {
+      const { headers, status } = await other.send("POST", "log", producer(1, seq), "x");
+      expect([status, headers.get("producer-expected-seq")]).to.deep.equal([409, "0"]);
+    }
+    await one.send("POST", "log", producer(1, 0), "0");
+    await other.send("POST", "log", producer(1, 1), "1");
+    expect(await one.text("log")).to.equal("old 01");
+  });
+
+  it("lets a limited number of requests from a longer pipeline wait for their epoch, and refuses them if it never starts", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    await site.send("POST", "log", producer(0, 0), "old ");
+    const early = failureOf(site.send("POST", "log", producer(1, 5), "x"));
+    await site.send("POST", "log", producer(1, 0), "0");
+    expect(await early).to.equal("409 PRODUCER_GAP");
+    const many = Array.from({ length: 200 }, (_, at) => site.status("POST", "log", producer(2, 5 + at), "x"));
+    expect(await Promise.all(many)).to.include.members([400, 409]);
+    expect(await site.text("log")).to.equal("old 0");
+  });
+
+  it("serves a producer while it shuts down, and waits for the appends in progress", async () => {
+    const [leaving, staying] = [new Site(node.client), new Site(node.client)];
+    await staying.send("PUT", "log", TEXT);
+    const appends = [0, 1, 2, 3, 4].map((seq) => leaving.status("POST", "log", producer(0, seq), `${seq}`));
+    await appends[0];
+    await leaving.streams.close();
+    expect(await staying.text("log")).to.equal("01234");
+    expect(await leaving.status("OPTIONS", "log")).to.equal(204);
+    expect(await leaving.status("POST", "log", producer(0, 5), "5")).to.equal(200);
+    expect(await failureOf(leaving.send("POST", "log", TEXT, "x"))).to.equal("503 CLOSED");
+    expect(await staying.text("log")).to.equal("012345");
+  });
+
   it("stores nothing after the end mark when appends race with a close", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);

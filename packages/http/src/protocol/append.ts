@@ -1,4 +1,5 @@
 // This file serves POST, which appends to a stream, closes it, or does both.
+import { setTimeout as sleep } from "node:timers/promises";
 import { HttpError, badRequest, unavailable } from "../errors.js";
 import type { Incoming, Reply, ReplyHeaders } from "../exchange.js";
 import { producerKey, streamSeqKey } from "../store/layout.js";
@@ -16,6 +17,20 @@ import {
 import type { Producer } from "./headers.js";
 import { readBody, splitMessages } from "./messages.js";
 
+/** The protocol's clients keep this many requests in flight by default. */
+const PIPELINE_REQUESTS = 5;
+/** A request that is further ahead looks for the start of its epoch again after each of these pauses. */
+const EPOCH_PAUSES_MS = [10, 20, 40, 80, 160, 320, 640, 1_280];
+/** Each waiting request holds its body, so their number is limited. */
+const WAITING_MAX = 64;
+
+/** This error says that a request of a new epoch has come long before the epoch's first one, or without it. */
+class EarlyRequest extends HttpError {
+  constructor() {
+    super(400, "INVALID_ARGUMENT", "a new epoch must start at producer-seq 0");
+  }
+}
+
 interface Append {
   readonly path: string;
   readonly body: Buffer;
@@ -30,6 +45,8 @@ export class Appends {
   readonly #paths: Paths;
   /** The last request in line for each path and producer. */
   readonly #turns = new Map<string, Promise<unknown>>();
+  readonly #producing = new Set<Promise<Reply>>();
+  #waiting = 0;
 
   constructor(paths: Paths) {
     this.#paths = paths;
@@ -44,11 +61,33 @@ export class Appends {
     if (body.length > 0 && contentType === null) throw badRequest("an append needs a content-type");
     const append = { path, body, contentType, closes, producer, streamSeq };
     if (producer === null) return retryConflicts(() => this.#attempt(append));
-    return this.#inTurn(`${path}\n${producer.id}`, async () => {
-      // During an outage, a producer's abandoned requests must not pile up in front of its retries.
-      if (request.signal.aborted) throw unavailable();
-      return retryConflicts(() => this.#attempt(append));
-    });
+    const reply = this.#produce(append, producer, request.signal);
+    this.#producing.add(reply);
+    return reply.finally(() => this.#producing.delete(reply));
+  }
+
+  /** Resolves when the producers' requests that have fully arrived by now have their answers. */
+  async settled(): Promise<void> {
+    await Promise.allSettled(this.#producing);
+  }
+
+  /** An early request waits outside the line, because the request that it waits for may have to pass through it. */
+  async #produce(append: Append, producer: Producer, signal: AbortSignal): Promise<Reply> {
+    for (let pauses = 0; ; pauses += 1) {
+      try {
+        return await this.#inTurn(`${append.path}\n${producer.id}`, async () => {
+          // During an outage, a producer's abandoned requests must not pile up in front of its retries.
+          if (signal.aborted) throw unavailable();
+          return retryConflicts(() => this.#attempt(append));
+        });
+      } catch (error) {
+        if (!(error instanceof EarlyRequest) || pauses === EPOCH_PAUSES_MS.length) throw error;
+        if (this.#waiting === WAITING_MAX) throw gap(0, producer.seq);
+      }
+      this.#waiting += 1;
+      await sleep(EPOCH_PAUSES_MS[pauses]);
+      this.#waiting -= 1;
+    }
   }
 
   /** A producer pipelines its requests. If they ran concurrently, the later ones would look like gaps. */
@@ -124,12 +163,20 @@ function stateWrites(id: string, { producer, streamSeq }: Append): Map<string, s
   return writes;
 }
 
+/**
+ * The protocol answers 400 if a new epoch does not start at 0, and its clients then drop the messages. Behind a balancer,
+ * though, pipelined requests overtake each other. Such a request is a gap like any other, which the clients repeat.
+ */
 function checkNextInLine({ epoch, seq }: Producer, last: ProducerValue | null): void {
   const expected = last?.epoch === epoch ? last.seq + 1 : 0;
   if (seq === expected) return;
-  if (last !== null && epoch > last.epoch) throw badRequest("a new epoch must start at producer-seq 0");
+  if (last !== null && epoch > last.epoch && seq >= PIPELINE_REQUESTS) throw new EarlyRequest();
+  throw gap(expected, seq);
+}
+
+function gap(expected: number, seq: number): HttpError {
   const headers = { "producer-expected-seq": String(expected), "producer-received-seq": String(seq) };
-  throw new HttpError(409, "PRODUCER_GAP", `the producer's request ${expected} has not arrived`, headers);
+  return new HttpError(409, "PRODUCER_GAP", `the producer's request ${expected} has not arrived`, headers);
 }
 
 function producerHeaders(producer: ProducerValue | null): ReplyHeaders {

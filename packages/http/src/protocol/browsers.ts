@@ -42,7 +42,13 @@ export function preflight(request: Incoming, methods: readonly string[]): Reply 
 export function checkOrigin(request: Incoming, origins: readonly string[]): void {
   const origin = request.header("origin");
   if ((origin !== null && origins.includes(origin)) || !isForeign(request, origin)) return;
-  throw new HttpError(403, "FOREIGN_ORIGIN", "the page's origin is not among the allowed origins");
+  let message = `the page's origin${origin === null ? "" : ` ${origin}`} is not among the allowed origins`;
+  if (request.header("sec-fetch-site") === null) {
+    message +=
+      `, and differs from the Host header ${hostOf(request.origin)}. If the page is your own, list it in origins, or ` +
+      "make the proxy keep that header (nginx: proxy_set_header Host $http_host)";
+  }
+  throw new HttpError(403, "FOREIGN_ORIGIN", message);
 }
 
 function isForeign(request: Incoming, origin: string | null): boolean {

@@ -1,6 +1,6 @@
 // This file produces server-sent events. Each page becomes a `data` event and a `control` event with the next offset.
 import { warnIfUnexpected } from "../errors.js";
-import type { Reply } from "../exchange.js";
+import type { Incoming, Reply } from "../exchange.js";
 import type { Page, Pages } from "../store/pages.js";
 import type { Entry, Paths } from "../store/paths.js";
 import { formatOffset, mediaType } from "./headers.js";
@@ -12,6 +12,9 @@ const CONNECTION_MS = 60_000;
 const SLICE_BYTES = 64 * 1024;
 const HELD_BYTES_MAX = 4 * 1024 * 1024;
 const KEEP_ALIVE = Buffer.from(": keep-alive\n\n");
+/** A browser would wait for seconds before it reconnects, and the page's text would stand still. */
+const RECONNECT_SOON = Buffer.from("retry: 250\n\n");
+const RECONNECT_LATER = Buffer.from("retry: 3000\n\n");
 
 export interface Sources {
   readonly paths: Paths;
@@ -43,6 +46,18 @@ export function eventReply(sources: Sources, read: LiveRead): Reply {
   return { status: 200, headers, body: events(sources, read) };
 }
 
+/** An EventSource gives up for good after a 503, but it tries again after an empty list of events. */
+export function reconnectInstead(request: Incoming, failure: Reply): Reply {
+  const isReconnecting = request.method === "GET" && request.header("last-event-id") !== null;
+  if (failure.status !== 503 || !isReconnecting || request.header("accept") !== "text/event-stream")
+    return failure;
+  return {
+    status: 200,
+    headers: { "content-type": "text/event-stream" },
+    body: Buffer.from("retry: 1000\n\n"),
+  };
+}
+
 async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
   /** This page ends within a character, so it waits for the next one. */
   let held: Page | null = null;
@@ -65,7 +80,12 @@ async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Ar
         continue;
       }
       const isNews = isFirst || page.messages.length > 0 || page.isFinal;
-      const bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
+      let bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
+      if (isFirst) {
+        // A page that forgets to close its EventSource comes back for the end of the stream again and again.
+        const isOver = page.isFinal && page.messages.length === 0;
+        bytes = Buffer.concat([isOver ? RECONNECT_LATER : RECONNECT_SOON, bytes]);
+      }
       isFirst = false;
       for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
     }

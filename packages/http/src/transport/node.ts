@@ -11,21 +11,25 @@ interface NodeRequest extends IncomingMessage {
   readonly body?: unknown;
 }
 
-/** Serves one request of node:http. It never rejects. */
+/** Serves one request of node:http. `original` is the object in which a framework has wrapped it. It never rejects. */
 export async function serveNode(
   responder: Responder,
   request: NodeRequest,
   response: ServerResponse,
+  original: Pick<NodeRequest, "protocol"> = request,
 ): Promise<void> {
   const gone = new AbortController();
   // The client may have left while earlier middleware ran.
   if (response.destroyed) gone.abort();
   response.once("close", () => gone.abort());
   try {
-    const { body, headers, status } = await responder.respond(toIncoming(request, gone.signal));
+    const { body, headers, status } = await responder.respond(toIncoming(request, original, gone.signal));
     // The rest of a rejected body is discarded. If the socket were closed instead, the client could miss the reply.
     request.resume();
     response.statusCode = status;
+    // A server that shuts down waits for its connections, and must not have to cut one that carries the next request.
+    const isLast = (): boolean => responder.isClosed && request.httpVersionMajor === 1;
+    if (isLast()) response.setHeader("connection", "close");
     for (const [name, value] of Object.entries(headers)) {
       if (name === "vary") response.appendHeader(name, value);
       else response.setHeader(name, value);
@@ -41,17 +45,22 @@ export async function serveNode(
       await once(response, "drain", { signal: gone.signal }).finally(() => clearTimeout(stall));
     }
     response.end();
+    if (isLast()) request.socket.end();
   } catch (error) {
     if (!gone.signal.aborted) warn("a reply for a stream could not be sent", error);
     response.destroy();
   }
 }
 
-function toIncoming(request: NodeRequest, signal: AbortSignal): Incoming {
+function toIncoming(
+  request: NodeRequest,
+  original: Pick<NodeRequest, "protocol">,
+  signal: AbortSignal,
+): Incoming {
   const header = (name: string): string | null => request.headers[name]?.toString() ?? null;
-  const scheme = request.protocol ?? ("encrypted" in request.socket ? "https" : "http");
+  const scheme = original.protocol ?? ("encrypted" in request.socket ? "https" : "http");
   return {
-    original: request,
+    original,
     method: request.method ?? "",
     target: request.originalUrl ?? request.url ?? "",
     origin: `${scheme}://${header("host") ?? header(":authority") ?? "localhost"}`,

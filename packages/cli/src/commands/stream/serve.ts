@@ -24,8 +24,8 @@ interface ServeArguments extends ClusterOptions {
 /** The protocol's default port, and the path that its tools expect. */
 const DEFAULT_ADDRESS = "127.0.0.1:4437";
 const BASE_PATH = "/v1/stream/";
-/** The time that requests in progress get when the command is told to stop. */
-const GRACE_MS = 1_000;
+/** The time that requests in progress get when the command is told to stop. It outlasts the election of a leader. */
+const GRACE_MS = 5_000;
 
 /**
  * A foreign site can point its own name at this server's address, and its page then counts as the same origin (DNS
