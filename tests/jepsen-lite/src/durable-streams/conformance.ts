@@ -1,13 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer, request } from "node:http";
-import type { Server as HttpServer } from "node:http";
-import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { atExit, log } from "@raftkv/kit";
+import { startDealer } from "./balancers.js";
 import { FOLDER } from "./libraries.js";
-import { inTurn, startHandlers } from "./servers.js";
+import { startHandlers } from "./servers.js";
 
 const EXPECTED_TESTS = 250;
 /** Forks are not served. The tests of subscriptions are excluded both here and by the suite's own option. */
@@ -17,25 +15,6 @@ interface Report {
   readonly testResults: readonly {
     readonly assertionResults: readonly { fullName: string; status: string; failureMessages: string[] }[];
   }[];
-}
-
-/** Starts a proxy that passes each request to the next handler, even within one connection. */
-async function startDealer(nextUrl: () => string): Promise<HttpServer> {
-  const dealer = createServer((incoming, outgoing) => {
-    const { headers, method, url: path } = incoming;
-    const passed = request(nextUrl(), { method, path, headers, agent: false }, (reply) => {
-      outgoing.writeHead(reply.statusCode ?? 502, reply.headers).flushHeaders();
-      reply.on("error", () => outgoing.destroy()).pipe(outgoing);
-    });
-    passed.on("error", () => outgoing.destroy());
-    outgoing.once("close", () => {
-      // The rest of a rejected body must be drained, or the client could not use its connection again.
-      incoming.unpipe(passed).resume();
-      passed.destroy();
-    });
-    incoming.pipe(passed);
-  });
-  return once(dealer.listen(0, "127.0.0.1"), "listening").then(() => dealer);
 }
 
 async function runSuite(baseUrl: string): Promise<Report> {
@@ -68,12 +47,9 @@ export async function conform(
   count: number,
 ): Promise<boolean> {
   const handlers = await startHandlers(endpoints, `conformance-${count}/`, count);
-  const nextUrl = inTurn(handlers);
-  const dealer = count === 1 ? null : await startDealer(nextUrl);
+  const dealer = count === 1 ? null : await startDealer(handlers);
   try {
-    const report = await runSuite(
-      dealer === null ? nextUrl() : `http://127.0.0.1:${(dealer.address() as AddressInfo).port}`,
-    );
+    const report = await runSuite(dealer?.url ?? handlers[0]?.url ?? "");
     const tests = report.testResults.flatMap(({ assertionResults }) => assertionResults);
     const failed = tests.filter(({ status }) => status === "failed");
     const passed = tests.filter(({ status }) => status === "passed").length;
@@ -84,7 +60,7 @@ export async function conform(
     );
     return passed === EXPECTED_TESTS && failed.length === 0;
   } finally {
-    dealer?.close().closeAllConnections();
+    dealer?.close();
     await Promise.all(handlers.map((handler) => handler.kill()));
   }
 }

@@ -1,6 +1,5 @@
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -9,7 +8,7 @@ import { log } from "@raftkv/kit";
 /** Before you raise the suite's version, check that it still names no address beyond loopback outside subscriptions. */
 const LIBRARIES = [
   "@durable-streams/server-conformance-tests@0.3.6",
-  "@durable-streams/client@0.2.6",
+  "@durable-streams/client@0.2.7",
   "vitest@4.1.12",
 ];
 
@@ -33,8 +32,4 @@ export async function installLibraries(): Promise<string | null> {
   }
   writeFileSync(marker, "");
   return null;
-}
-
-export function load(name: string): unknown {
-  return createRequire(join(FOLDER, "package.json"))(name);
 }

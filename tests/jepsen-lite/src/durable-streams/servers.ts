@@ -31,8 +31,8 @@ export class Server {
     return this;
   }
 
-  async kill(): Promise<void> {
-    if (this.#child?.kill("SIGKILL") === true) await once(this.#child, "exit");
+  async kill(signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+    if (this.#child?.kill(signal) === true) await once(this.#child, "exit");
   }
 }
 
@@ -45,10 +45,4 @@ export async function startHandlers(
   const command = [RAFTKV, "stream", "serve", "--endpoints", endpoints.join(","), "--namespace", namespace];
   const ports = await freePorts(count);
   return Promise.all(ports.map((port) => new Server([...command, "--listen", `127.0.0.1:${port}`]).start()));
-}
-
-/** Returns a function that gives the URL of each server in turn. */
-export function inTurn(servers: readonly Server[]): () => string {
-  let turn = 0;
-  return () => (servers[(turn += 1) % servers.length] as Server).url;
 }
