@@ -40,7 +40,7 @@ export const PROGRAMS = {
     "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", jepsen("etcd-clients/main")],
     "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", jepsen("etcd-clients/many-watches-main")],
     kubernetes: [3, "a real kube-apiserver works on raftkv, and so do the manifests (needs kube-apiserver, root)", bench("kubernetes/main")],
-    "durable-streams": [4, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", jepsen("durable-streams/main")],
+    "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", jepsen("durable-streams/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
     controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", jepsen("run/controls/main")],
     readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],

@@ -98,7 +98,7 @@ function report(work: ReturnType<RateLimitStore["get"]>, listener: Counted): voi
   work.then(
     (hits) => {
       const ttl = hits === undefined ? 0 : Math.max(0, hits.resetTime.getTime() - Date.now());
-      listener(null, { current: hits?.totalHits ?? 0, ttl });
+      return listener(null, { current: hits?.totalHits ?? 0, ttl });
     },
     (error: Error) => listener(error),
   );

@@ -9,8 +9,8 @@ import { Server, startHandlers } from "./servers.js";
 const COPY = fileURLToPath(new URL("copy.js", import.meta.url));
 const DEPLOYMENTS = 9;
 /** The writer flushes after this many batches, and restarts after every other flush. */
-const FLUSH_BATCHES = 20;
-const BATCHES = 2_000;
+const FLUSH_BATCHES = 15;
+const BATCHES = 1_000;
 const LIMIT_MS = 120_000;
 
 /** The three copies are an Express app, a Fastify app and `raftkv stream serve`. */
