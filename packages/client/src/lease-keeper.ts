@@ -5,6 +5,7 @@ import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "./calls/rar
 import type { Dispatcher } from "./requests/dispatcher.js";
 import { Lease, toMarginPercent } from "./lease.js";
 import type { AttachOptions, Granted, LeaseOptions } from "./lease.js";
+import { RENEWALS } from "./requests/renewals.js";
 import { toCallback, toMilliseconds, toSignal, toTtlMs } from "./options/options.js";
 import type { RequestOptions } from "./options/options.js";
 import { noteLeaseOptions } from "./options/shared-ttl.js";
@@ -81,7 +82,7 @@ export class LeaseKeeper {
   renew(lease: Lease): void {
     this.#due.add(lease);
     // A late timer shows that the program blocks the event loop, and it may do so again before another timer fires.
-    if (performance.now() > lease.renewAtMs + COLLECT_MS) this.#renewOverdue();
+    if (performance.now() > lease[RENEWALS].dueAtMs + COLLECT_MS) this.#renewOverdue();
     else if (this.#due.size === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
   }
 
@@ -112,7 +113,7 @@ export class LeaseKeeper {
   #renewOverdue(): void {
     const nowMs = performance.now();
     this.#nextLookMs = nowMs + COLLECT_MS;
-    for (const lease of this.#leases) if (lease.renewAtMs <= nowMs) this.#due.add(lease);
+    for (const lease of this.#leases) if (lease[RENEWALS].dueAtMs <= nowMs) this.#due.add(lease);
     this.#renewAll();
   }
 
@@ -127,10 +128,11 @@ export class LeaseKeeper {
 
   #renew(leases: readonly Lease[]): void {
     const sentAt = performance.now();
-    for (const lease of leases) lease.renewing(sentAt);
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
-    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leases.map((lease) => lease.renewableMs))));
+    const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
+    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leftMs)));
+    for (const lease of leases) lease[RENEWALS].sent(sentAt);
     this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
       (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
       () => leases.forEach((lease) => lease.notRenewed()),
@@ -141,7 +143,7 @@ export class LeaseKeeper {
     for (const [i, lease] of leases.entries()) this.#kept(lease, sentAt, ttlsMs[i] ?? 0);
     // A reply that was read late may find the next renewal due already.
     const nowMs = performance.now();
-    if (leases.some((lease) => lease.renewAtMs <= nowMs)) this.#renewOverdue();
+    if (leases.some((lease) => lease[RENEWALS].dueAtMs <= nowMs)) this.#renewOverdue();
   }
 
   #kept(lease: Lease, sentAt: number, ttlMs: number): void {

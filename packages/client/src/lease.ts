@@ -2,6 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { LeaseKeeper } from "./lease-keeper.js";
+import { RENEWALS, Renewals } from "./requests/renewals.js";
 import { callListener } from "./watch/listener.js";
 import { NO_OPTIONS } from "./options/option-names.js";
 import { HOLDER_OPTIONS } from "./options/options.js";
@@ -52,8 +53,8 @@ export function toMarginPercent(value: number | undefined): number {
 export class Lease {
   readonly id: number;
   readonly ttlMs: number;
-  /** @internal The `performance.now()` time at which the next renewal is due. */
-  renewAtMs = 0;
+  /** @internal */
+  readonly [RENEWALS]: Renewals;
   /** The lease counts as lost this long before it expires. */
   readonly #marginMs: number;
   readonly #keeper: LeaseKeeper;
@@ -61,9 +62,6 @@ export class Lease {
   readonly #lost = new AbortController();
   /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
   #untilMs: number;
-  /** The times at which the unanswered renewals were sent. */
-  readonly #unanswered: number[] = [];
-  #onRenewed: (() => void) | null = null;
   #isKept = true;
   #keepTimer: Timer | null = null;
   #lossTimer: Timer | null = null;
@@ -73,6 +71,7 @@ export class Lease {
     this.id = granted.lease;
     this.ttlMs = granted.ttlMs;
     this.#marginMs = (granted.ttlMs * toMarginPercent(granted.marginPercent)) / 100;
+    this[RENEWALS] = new Renewals(granted.ttlMs, () => keeper.keepUp());
     this.#keeper = keeper;
     this.#onLost = onLost;
     this.#untilMs = granted.sentAt + granted.ttlMs;
@@ -108,49 +107,17 @@ export class Lease {
     this.#keeper.forget(this);
   }
 
-  /** @internal The time for which the cluster keeps the lease if the unanswered renewals have reached it. */
-  get renewableMs(): number {
-    return Math.max(
-      this.remainingMs,
-      (this.#unanswered.at(-2) ?? -Infinity) + this.ttlMs - performance.now(),
-    );
-  }
-
-  /** @internal Sends the client's due renewals. It belongs before and after code that may block the event loop. */
-  keepUp(): void {
-    this.#keeper.keepUp();
-  }
-
-  /** @internal Resolves in a callback of its own, right after `keepUp`, so that blocking callers do not add up. */
-  pace(): Promise<void> {
-    return new Promise((resolve) => setImmediate(() => resolve(this.keepUp())));
-  }
-
-  /** @internal Calls `listener` after the next successful renewal, in place of any earlier listener. */
-  whenRenewed(listener: () => void): void {
-    this.#onRenewed = listener;
-  }
-
-  /** @internal Records that a renewal is sent. Only `keepUp` sends another one before this one has ended. */
-  renewing(sentAt: number): void {
-    clearTimeout(this.#keepTimer);
-    this.#unanswered.push(sentAt);
-    this.renewAtMs = sentAt + this.ttlMs / 3;
-  }
-
   /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
-    this.#unanswered.shift();
+    this[RENEWALS].ended(true);
     if (!this.#isKept) return;
     this.#untilMs = Math.max(this.#untilMs, sentAt + ttlMs);
     this.#rearm(0);
-    this.#onRenewed?.();
-    this.#onRenewed = null;
   }
 
   /** @internal Schedules a retry after a failed renewal. */
   notRenewed(): void {
-    this.#unanswered.shift();
+    this[RENEWALS].ended(false);
     // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
     if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
   }
@@ -172,10 +139,14 @@ export class Lease {
   #rearm(pauseMs: number): void {
     this.#clear();
     this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
-    if (this.#unanswered.length > 0) return;
+    const renewals = this[RENEWALS];
+    if (renewals.isUnanswered) return;
     const nowMs = performance.now();
-    this.renewAtMs = Math.max(nowMs + pauseMs, this.#untilMs - (this.ttlMs * 2) / 3);
-    this.#keepTimer = timer(this.renewAtMs - nowMs, () => this.#keeper.renew(this));
+    renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#untilMs - (this.ttlMs * 2) / 3);
+    this.#keepTimer = timer(renewals.dueAtMs - nowMs, () => {
+      // The renewal may have been sent ahead of this timer.
+      if (!renewals.isUnanswered) this.#keeper.renew(this);
+    });
   }
 
   #expire(hasReadReplies: boolean): void {
@@ -187,7 +158,7 @@ export class Lease {
       return;
     }
     // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
-    if (!hasReadReplies && this.#unanswered.length > 0) return void setImmediate(() => this.#expire(true));
+    if (!hasReadReplies && this[RENEWALS].isUnanswered) return void setImmediate(() => this.#expire(true));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
     this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
   }

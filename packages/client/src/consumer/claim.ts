@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
+import { RENEWALS } from "../requests/renewals.js";
 import type { Lease } from "../lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
@@ -92,7 +93,7 @@ export class Claim {
   /** Lets renewals and their replies through, if the handlers of one batch have kept the event loop for a while. */
   async pace(): Promise<void> {
     if (performance.now() < this.#paceAtMs) return;
-    await this.#lease?.pace();
+    await this.#lease?.[RENEWALS].pace();
     this.#paceAtMs = performance.now() + PACE_MS;
   }
 

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
-import type { Lease } from "../lease.js";
+import type { Renewals } from "../requests/renewals.js";
 import { compare, del, get, put } from "../operations.js";
 import type { Operation } from "../operations.js";
 import { pause } from "../recipes/waiting-line.js";
@@ -32,7 +32,7 @@ export interface WorkerConfig {
 /** The things that the runs of one shift share. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
-  readonly lease: Lease;
+  readonly renewals: Renewals;
   /** Aborts when the shift ends. */
   readonly signal: AbortSignal;
   readonly onEnding: () => void;
@@ -96,7 +96,7 @@ export class JobRun {
       if ("error" in this.#data) throw this.#data.error;
       await this.#handle(this.#data);
     } catch (error) {
-      this.#shift.lease.keepUp();
+      this.#shift.renewals.keepUp();
       if (this.isAborted) return;
       const isDead = this.#attempt >= this.#job.attempts;
       this.#shift.report(error, { id: this.#id, attempt: this.#attempt, isDead });
@@ -144,7 +144,7 @@ export class JobRun {
   }
 
   #handle(data: Uint8Array): Promise<unknown> {
-    const { context, handler, lease, schema, signal } = this.#shift;
+    const { context, handler, renewals, schema, signal } = this.#shift;
     const signalOf = (): AbortSignal => (this.#stop ??= new AbortController()).signal;
     const body = (tx: Attempt): unknown => {
       this.#stop?.signal.throwIfAborted();
@@ -158,7 +158,7 @@ export class JobRun {
           return signalOf();
         },
       };
-      lease.keepUp();
+      renewals.keepUp();
       return handler(job, tx);
     };
     return transact(context.stm, body, {
@@ -167,13 +167,13 @@ export class JobRun {
       isTimedFromConflict: true,
       signal,
       commit: (tx) => this.#finish(tx),
-      afterRead: () => lease.pace(),
+      afterRead: () => renewals.pace(),
     });
   }
 
   /** Commits the handler's writes with the end of the job. Resolves with false if the handler must run again. */
   async #finish(tx: Attempt): Promise<boolean> {
-    this.#shift.lease.keepUp();
+    this.#shift.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
     const { layout } = this.#shift.context;

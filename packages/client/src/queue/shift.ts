@@ -1,6 +1,7 @@
 import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
+import { RENEWALS } from "../requests/renewals.js";
 import type { Lease } from "../lease.js";
 import { del } from "../operations.js";
 import { backoffMs } from "../requests/backoff.js";
@@ -84,7 +85,7 @@ export class Shift {
       report: (error) => report(error, null),
       abandon: (reason) => this.#abandon(reason),
     });
-    this.#shared = { ...config, batcher, lease, signal, onEnding: () => this.wake() };
+    this.#shared = { ...config, batcher, renewals: lease[RENEWALS], signal, onEnding: () => this.wake() };
     this.#name = name;
     this.#lease = lease;
     this.#running = running;
@@ -207,7 +208,7 @@ export class Shift {
   }
 
   #awaitRenewal(): void {
-    this.#lease.whenRenewed(() => {
+    this.#shared.renewals.whenRenewed(() => {
       this.#isRenewed = true;
       this.wake();
     });

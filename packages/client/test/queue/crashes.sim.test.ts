@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { QUIET, all, onOneNode, reaches } from "./scene.js";
 
 const SOUND = 1_000;
-const PATIENT = { limitMs: 3_000_000, everyMs: 1_000 };
+const PATIENT = { limitMs: 3_000_000, everyMs: 5_000 };
 
 /** Keeps a program with `workers` workers running, as a supervisor does. Closing its client stands for its crash. */
 async function supervise(

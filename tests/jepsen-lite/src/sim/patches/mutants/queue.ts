@@ -27,11 +27,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/lease.ts", [
-      "!hasReadReplies && this.#unanswered.length > 0",
+      "!hasReadReplies && this[RENEWALS].isUnanswered",
       "false",
     ]),
     mutant("C15", "handlers that block after their reads add up", at("job-run"), [
-      "afterRead: () => lease.pace(),",
+      "afterRead: () => renewals.pace(),",
       "",
     ]),
   ),
