@@ -41,7 +41,8 @@ describe("raftkv stream serve", () => {
       const sent = request({ host: "127.0.0.1", port, method, headers, path: `/v1/stream/log${query}` });
       return ((await once(sent.end(method === "POST" ? "x" : ""), "response")) as [IncomingMessage])[0];
     };
-    expect((await send("PUT", {})).statusCode).to.equal(201);
+    const created = await send("PUT", {});
+    expect([created.statusCode, created.headers["keep-alive"]]).to.deep.equal([201, "timeout=75"]);
     const rebound = { host: `rebound.test:${port}`, origin: `http://rebound.test:${port}` };
     const statuses = [];
     for (const headers of [

@@ -16,7 +16,8 @@ export interface Balancer {
 /** Starts a proxy that passes each request to the next server, even within one connection, and even if that one is down. */
 export async function startDealer(servers: readonly Server[]): Promise<Balancer> {
   let turn = 0;
-  const dealer = createServer((incoming, outgoing) => {
+  // The suite computes for seconds between two requests, and does not notice meanwhile that a connection was closed.
+  const dealer = createServer({ keepAliveTimeout: 75_000 }, (incoming, outgoing) => {
     const { headers, method, url: path } = incoming;
     const { url } = servers[(turn += 1) % servers.length] as Server;
     const passed = request(url, { method, path, headers, agent: false }, (reply) => {

@@ -26,6 +26,8 @@ const DEFAULT_ADDRESS = "127.0.0.1:4437";
 const BASE_PATH = "/v1/stream/";
 /** The time that requests in progress get when the command is told to stop. It outlasts the election of a leader. */
 const GRACE_MS = 5_000;
+/** A request is lost if the server closes its idle connection at that moment, so clients and balancers must close first. */
+const KEEP_ALIVE_MS = 75_000;
 
 /**
  * A foreign site can point its own name at this server's address, and its page then counts as the same origin (DNS
@@ -81,7 +83,7 @@ async function serve(context: Context, argv: ServeArguments): Promise<ExitCode> 
         parts.host.toLowerCase(),
         ...origins.map((origin) => new URL(origin).hostname),
       ];
-      const server = createServer((request, response) => {
+      const server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) => {
         const host = request.headers.host ?? "";
         if (isOwnHost(host, names)) streams.node(request, response);
         else refuseHost(host, response);
