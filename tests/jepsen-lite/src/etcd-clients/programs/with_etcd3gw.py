@@ -12,7 +12,7 @@ def describe(event):
 
 # This client supports only one endpoint. The last one is a follower, so it survives the kill.
 host, port = sys.argv[1].split(",")[-1].split(":")
-client = etcd3gw.client(host=host, port=int(port), api_path=None)
+client = etcd3gw.client(host=host, port=int(port))
 print("found the API at:", client.api_path)
 
 for name in "cab":
