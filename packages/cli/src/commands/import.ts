@@ -1,4 +1,3 @@
-import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -12,8 +11,7 @@ import type { ExitCode } from "../exit-codes.js";
 import { contentsOf } from "../export-format.js";
 import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
-import type { KeyImport } from "../export/key-import.js";
-import { StreamImport } from "../export/stream-import.js";
+import type { KeyImport, RecordImport } from "../export/key-import.js";
 import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
 import type { FromEtcdArguments } from "../from-etcd/options.js";
 import { unescapeText } from "../input/arguments.js";
@@ -42,26 +40,21 @@ async function exportIn(input: NamedInput, warn: (text: string) => void): Promis
   throw usageError(`${name} is ${kind.says}`, "BAD_INPUT");
 }
 
-interface Target {
-  readonly client: Client;
-  readonly keyImport: KeyImport;
-}
-
 /** Imports all entries and returns the number of keys. At a bad line, writes the earlier lines and throws BAD_INPUT. */
 async function putAll(
   reader: ExportReader,
   input: AsyncIterable<unknown>,
-  { client, keyImport }: Target,
+  keyImport: KeyImport,
   progress: ProgressBar,
 ) {
   let keys = 0;
-  let stream: StreamImport | null = null;
+  let stream: RecordImport | null = null;
   try {
     for await (const line of reader.entries(input)) {
       if (line.kind === "record") await stream?.add(line);
       else if (line.kind === "stream") {
         await stream?.end();
-        stream = (await keyImport.prepareFor(line)) ? await StreamImport.begin(client, line) : null;
+        stream = await keyImport.beginStream(line);
       } else {
         await keyImport.add(line);
         if (!line.isRepeated) keys += 1;
@@ -116,7 +109,7 @@ async function importLines(
     const batches = new KeyBatches(client, { pipelineSize: PIPELINE_SIZE, keysMax });
     const keyImport = new KeyImport(client, batches, (text) => warnings.push(text));
     try {
-      return await putAll(reader, input, { client, keyImport }, progress);
+      return await putAll(reader, input, keyImport, progress);
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);

@@ -1,5 +1,7 @@
 // The keys of one job lie far apart in an export (docs/reference/queues.md). A worker that saw its entry first would find
 // no data, or finish the job before its id is marked as taken. Each job is therefore written in one transaction (C15).
+import { compare } from "@raftkv/client";
+import type { Compare } from "@raftkv/client/internal";
 import { decodeJob, isEntryName } from "@raftkv/client/queue-layout";
 import type { ExportEntry } from "../input/export-reader.js";
 import { counted } from "../input/numbers.js";
@@ -33,6 +35,7 @@ export class JobImport {
   readonly #delays = new Map<string, ExportEntry>();
   /** The jobs whose data is still to come, by the key of that data. */
   readonly #incomplete = new Map<string, Job>();
+  readonly #claims: { readonly entry: ExportEntry; readonly root: string }[] = [];
   readonly #taken: Skipped = { count: 0, example: "" };
   readonly #withoutData: Skipped = { count: 0, example: "" };
 
@@ -45,8 +48,10 @@ export class JobImport {
   async add(entry: ExportEntry): Promise<boolean> {
     const key = entry.key.toString("latin1");
     const [, root = "", kind, rest = ""] = QUEUE_KEY.exec(key) ?? [];
-    // A claim lists revisions of another cluster, and could take a job from a living worker.
-    if (kind === "claim") return CLAIM.test(rest);
+    if (kind === "claim" && CLAIM.test(rest)) {
+      this.#claims.push({ entry, root });
+      return true;
+    }
     // These keys are derived from the entries, so that no id is taken without its job.
     if (kind === "job") return this.#roots.has(root);
     if (kind === "delay" && isEntryName(rest)) {
@@ -66,7 +71,10 @@ export class JobImport {
   /** Writes the jobs whose data the export lacks or has shown too early, if the cluster has that data. */
   async end(): Promise<void> {
     await this.#batches.endTransaction();
-    for (const [key, job] of this.#incomplete) await this.#write(job, this.#withoutData, [bytesOf(key)]);
+    for (const [key, job] of this.#incomplete)
+      await this.#write(job, this.#withoutData, [compare(bytesOf(key)).version.greaterThan(0)]);
+    await this.#batches.endTransaction();
+    for (const { entry, root } of this.#claims) await this.#writeClaim(entry, root);
     await this.#batches.flush();
     this.#report(this.#taken, "whose id the queue already has");
     this.#report(this.#withoutData, "whose data is not in the export");
@@ -87,13 +95,22 @@ export class JobImport {
   }
 
   /** A job that the queue has stays as it is, because it may be running, and a second entry would run it twice. */
-  #write({ entries, id, root }: Job, skipped: Skipped, present: readonly Buffer[] = []): Promise<void> {
+  #write({ entries, id, root }: Job, skipped: Skipped, further: readonly Compare[] = []): Promise<void> {
     const holders = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
     const onSkipped = (): void => {
       skipped.count += 1;
       skipped.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
     };
-    return this.#batches.add({ ...ifAbsent(holders.map(bytesOf), entries, present), onSkipped });
+    return this.#batches.add({ ...ifAbsent(holders.map(bytesOf), entries, further), onSkipped });
+  }
+
+  /** A claim lists another cluster's revisions. If one matched by chance, its job would lose an attempt. */
+  #writeClaim(entry: ExportEntry, root: string): Promise<void> {
+    const versions = entry.value.toString("latin1").matchAll(/^(\S+) (\d{1,15})$/gm);
+    const holdsNothing = Array.from(versions, ([, name, revision]) =>
+      compare(bytesOf(`${root}due/${name}`)).modRevision.notEquals(Number(revision)),
+    );
+    return this.#batches.add(ifAbsent([entry.key], [entry], holdsNothing));
   }
 
   #report({ count, example }: Skipped, why: string): void {

@@ -1,5 +1,6 @@
 import { compare, put, streamOfKey } from "@raftkv/client";
 import type { Operation } from "@raftkv/client";
+import type { Compare } from "@raftkv/client/internal";
 import { toOperation, txn } from "@raftkv/client/internal";
 import type { ExportEntry } from "../input/export-reader.js";
 import type { KeyChange } from "./key-batches.js";
@@ -10,16 +11,13 @@ export function changeOf(entry: ExportEntry): KeyChange {
   return { operation: putOf(entry), key, bytes: key.length + value.length, line };
 }
 
-/** Writes all entries together if none of the `absent` keys exists, and all of the `present` ones do. */
+/** Writes all entries together if none of the `absent` keys exists, and the `further` compares hold. */
 export function ifAbsent(
   absent: readonly Buffer[],
   entries: readonly [ExportEntry, ...ExportEntry[]],
-  present: readonly Buffer[] = [],
+  further: readonly Compare[] = [],
 ): KeyChange {
-  const compares = [
-    ...absent.map((key) => compare(key).version.equals(0)),
-    ...present.map((key) => compare(key).version.greaterThan(0)),
-  ];
+  const compares = [...absent.map((key) => compare(key).version.equals(0)), ...further];
   const all = txn<Uint8Array>()
     .if(...compares)
     .then(...entries.map(putOf));

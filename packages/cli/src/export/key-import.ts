@@ -4,11 +4,13 @@ import type { ExportEntry } from "../input/export-reader.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches } from "./key-batches.js";
 import { changeOf, ifAbsent } from "./key-changes.js";
-import { naming, quoted } from "./naming.js";
+import { StreamImport } from "./stream-import.js";
 import type { StreamLine } from "./stream-lines.js";
 
 /** The key that names the records of a stream over HTTP, and its value (docs/reference/http-streams.md). */
 const HTTP_PATH = { key: "http-streams/paths/", value: /^\{"id":"([0-9a-f]{32})",/ };
+
+export type RecordImport = Pick<StreamImport, "add" | "flush" | "end">;
 
 /** Imports keys. What the libraries store in several keys is written so that running programs never see a part of it. */
 export class KeyImport {
@@ -35,18 +37,25 @@ export class KeyImport {
     await this.#batches.add(ifAbsent([key], [{ ...entry, value: Buffer.from(JSON.stringify(expired)) }]));
   }
 
-  /** Writes the keys that came before a stream. Resolves with false if the stream's records must not be imported. */
-  async prepareFor({ name }: StreamLine): Promise<boolean> {
+  /** Writes the keys that came before a stream, and begins that stream. */
+  async beginStream(line: StreamLine): Promise<RecordImport> {
     await this.flush();
-    if (queueOfTimeStream(name.toString("latin1")) === null) return true;
-    // These records only told another cluster's time. The stream itself is how the queue is found.
-    await this.#client
-      .stream(name)
-      .create()
-      .catch((error: unknown) => {
-        throw naming(`the stream ${quoted(name)}`, error);
-      });
-    return false;
+    if (queueOfTimeStream(line.name.toString("latin1")) === null)
+      return StreamImport.begin(this.#client, line);
+    // A queue's time stream holds no data, so it gives way to the one that this cluster's clients have or begin meanwhile.
+    const exists = async (): Promise<boolean> => (await this.#client.stream(line.name).info()) !== null;
+    let stream: StreamImport | null = null;
+    const giveWay = async (error: unknown): Promise<null> => {
+      stream = null;
+      if (await exists()) return null;
+      throw error;
+    };
+    if (!(await exists())) stream = await StreamImport.begin(this.#client, line).catch(giveWay);
+    return {
+      add: async (record) => void (await stream?.add(record).catch(giveWay)),
+      flush: async () => void (await stream?.flush().catch(giveWay)),
+      end: async () => void (await stream?.end().catch(giveWay)),
+    };
   }
 
   /** Resolves when the keys are durable, except those that wait for a later part of the export. */

@@ -34,6 +34,10 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     const worker = now.work(({ data }) => runs.push((data as { at: number }).at), { concurrency: 64 });
     await must("import --batch 10", await moved("a/", "b/"));
     await until("all jobs have run", () => runs.length > ids.length);
+    await until(
+      "no claim of the source is left",
+      async () => (await client.count({ prefix: "b/queues/sync/v1/claim/0123" })) === 0,
+    );
     await worker.close();
     expect(runs.toSorted((one, other) => one - other)).to.deep.equal([-1, ...ids]);
     expect((await client.getRange({ prefix: "b/" }, { skipStreams: true })).entries).to.deep.equal([]);

@@ -297,6 +297,8 @@ export class Shift {
       this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
       const claim = claims.apply(key, kv);
       if (claim === null) continue;
+      // An import brings the claims of shifts that this cluster has never seen.
+      this.#mayHaveOrphans ||= !claims.isAlive(claim.shift);
       this.#holdings.claimed(claim);
       backlog.claimed(claim);
     }
