@@ -3,7 +3,7 @@ import type { Immediate, Timer } from "@raftkv/protocol/timers";
 import { Channel } from "./transport/channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options/options.js";
-import type { GivenConnectOptions } from "./options/options.js";
+import type { GivenConnectOptions, Settings } from "./options/options.js";
 import { unavailable } from "./requests/outcome.js";
 
 /**
@@ -15,8 +15,16 @@ import { unavailable } from "./requests/outcome.js";
  * different clusters and `clusterId` is not set; LOGIN_FAILED if the password is wrong. If no leader is available to
  * check the password, the first request fails with LOGIN_FAILED instead.
  */
-export async function connect(options: GivenConnectOptions): Promise<Client> {
-  const settings = toSettings(options);
+export function connect(options: GivenConnectOptions): Promise<Client> {
+  return connectOnly(options, () => null);
+}
+
+/** Connects like `connect`, for a caller that knows its cluster by other means than an id. */
+export async function connectOnly(
+  options: GivenConnectOptions,
+  whyForeign: Settings["whyForeign"],
+): Promise<Client> {
+  const settings = { ...toSettings(options), whyForeign };
   const { signal } = options;
   signal?.throwIfAborted();
   let onChange = (): void => {};

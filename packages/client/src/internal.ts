@@ -3,3 +3,4 @@ export { expiringKeysAt } from "./expiring-keys.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
 export { toOperation, txn } from "./txn.js";
 export type { Compare } from "@raftkv/protocol";
+export { connectOnly } from "./connect.js";

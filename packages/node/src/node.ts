@@ -150,6 +150,7 @@ export class Node implements RunningNode {
         authority: this.#authority,
         metrics: () => this.#metrics.registry,
         service: () => this.#frontend.service,
+        isStopping: () => this.#closing !== null,
         linkTo: (name) => this.#transport.linkTo(name),
         snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),

@@ -1,18 +1,22 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { RaftKvError, connect } from "@raftkv/client";
+import { RaftKvError } from "@raftkv/client";
 import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
+import { connectOnly } from "@raftkv/client/internal";
 import { probeVoting } from "../cluster/probe.js";
 import type { Tls } from "../connect/tls.js";
 import type { Log } from "./node-process.js";
 import { readOptions } from "./options.js";
 import type { Plan } from "./options.js";
+import { readOwnNode, whyForeign } from "./own-node.js";
 import { Supervisor } from "./supervisor.js";
 import type { EmbedLogger, EmbedOptions, EmbedState, EmbeddedNode } from "./types.js";
 
 const PROBE_EVERY_MS = 100;
 /** A node takes up to a second to find that no leader confirms a read. */
 const PROBE_TIMEOUT_MS = 2_000;
+/** A node that cannot vote by then lacks its majority, and `close()` must not hang during an outage. */
+const TAKEOVER_MS = 10_000;
 
 /** Implements `embedNode`. `program` is the path of the `raftkv` command. */
 export async function start(program: string, options: EmbedOptions): Promise<EmbeddedNode> {
@@ -57,11 +61,16 @@ class Embedded implements EmbeddedNode {
   async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
     this.#demandOpen();
     const { endpoints, tls } = this.#plan;
-    const client = await connect({
+    const { clusterId = null, name } = readOwnNode(this.#plan) ?? {};
+    const isOwn = name === this.#plan.name;
+    if (name !== undefined && !isOwn && this.#supervisor.failure !== null) throw this.#supervisor.failure;
+    const defaults = {
       ...(tls === null ? {} : { tls: () => readTls(tls) }),
-      ...options,
-      endpoints,
-    });
+      ...(clusterId === null || !isOwn ? {} : { clusterId: options.clusterId ?? clusterId }),
+    };
+    const client = await connectOnly({ ...defaults, ...options, endpoints }, (welcome) =>
+      whyForeign(this.#plan, this.#isUp, welcome),
+    );
     const close = client.close.bind(client);
     // A service that opens and closes many clients must not accumulate them here.
     client.close = () => close().finally(() => this.#clients.delete(client));
@@ -99,9 +108,9 @@ class Embedded implements EmbeddedNode {
 
   /** Asks over HTTP, because the node may be the child of another process. */
   async #whyNotReady(timeoutMs: number): Promise<string | null> {
-    const { endpoints, tls } = this.#plan;
-    // In any other state, a server that answers at the address is not this node.
-    if (this.state !== "running" && this.state !== "standby") return `it is ${this.state}`;
+    const { endpoints, name, tls } = this.#plan;
+    if (!this.#isUp) return `it is ${this.state}`;
+    if (readOwnNode(this.#plan)?.name !== name) return "its node has not started yet";
     try {
       const answer = await probeVoting(endpoints[0], timeoutMs, tls === null ? null : readTls(tls));
       return answer.ok ? null : answer.reason;
@@ -111,6 +120,11 @@ class Embedded implements EmbeddedNode {
     }
   }
 
+  /** In any other state, a server that answers at the address is not this node. */
+  get #isUp(): boolean {
+    return this.state === "running" || this.state === "standby";
+  }
+
   #demandOpen(): void {
     if (this.#closing !== null) throw new RaftKvError("CLOSED", "the embedded node is closed");
   }
@@ -118,7 +132,16 @@ class Embedded implements EmbeddedNode {
   async #close(): Promise<void> {
     this.#supervisor.retire();
     await Promise.allSettled([...this.#clients].map((client) => client.close()));
-    await this.#supervisor.close();
+    await this.#supervisor.close(() => this.#awaitTakeover());
+  }
+
+  /** A reload ends when the old worker has closed, and a deployment then stops the next member (C14). */
+  async #awaitTakeover(): Promise<void> {
+    const deadlineMs = performance.now() + TAKEOVER_MS;
+    while (this.#supervisor.workers.hasOthers && performance.now() < deadlineMs) {
+      if ((await this.#whyNotReady(PROBE_TIMEOUT_MS)) === null) return;
+      await sleep(PROBE_EVERY_MS);
+    }
   }
 }
 

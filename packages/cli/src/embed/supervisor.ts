@@ -1,6 +1,7 @@
 import { closeSync } from "node:fs";
 import { join } from "node:path";
 import { tryLock } from "fs-native-extensions";
+import { normalAddress } from "../connect/address.js";
 import { tryOpenLocked } from "../cluster/lock.js";
 import { makeDirectory } from "../cluster/make-directory.js";
 import { describeEnding } from "../cluster/spawn.js";
@@ -8,7 +9,9 @@ import { EXIT } from "../exit-codes.js";
 import { EmbedError } from "./errors.js";
 import { startProcess } from "./node-process.js";
 import type { Launch, NodeProcess } from "./node-process.js";
+import { readOwnNode } from "./own-node.js";
 import type { EmbedState } from "./types.js";
+import { Workers } from "./workers.js";
 
 const LOCK_FILE = "embed.lock";
 const LOCK_EVERY_MS = 250;
@@ -29,19 +32,23 @@ export class Supervisor {
   state: EmbedState = "starting";
   /** The reason for the state "failed". */
   failure: EmbedError | null = null;
+  readonly workers: Workers;
   readonly #options: SupervisorOptions;
   #process: NodeProcess | null = null;
   #timer: NodeJS.Timeout | undefined;
   #pauseMs = PAUSE_MS_MIN;
   #isClosing = false;
+  #hasWarned = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
+    this.workers = new Workers(options.plan.dataDir);
   }
 
   start(): void {
     const lock = takeLock(this.#options.plan.dataDir);
-    if (lock === "taken") return this.#startAfter(LOCK_EVERY_MS, "standby");
+    if (lock !== null) this.workers.join();
+    if (lock === "taken") return this.#standBy();
     this.#enter("starting");
     const startMs = performance.now();
     try {
@@ -59,13 +66,40 @@ export class Supervisor {
   retire(): void {
     this.#isClosing = true;
     clearTimeout(this.#timer);
+    this.workers.leave();
   }
 
-  async close(): Promise<void> {
+  /** @param onStopped is awaited after this process's node has stopped, if there was one. */
+  async close(onStopped: () => Promise<void>): Promise<void> {
     this.retire();
-    this.#process?.stop();
-    await this.#process?.ended;
+    const running = this.#process;
+    running?.stop();
+    await running?.ended.then(onStopped);
     this.#enter("closed");
+  }
+
+  /** Waits for the node of another process to end, provided that it is this member's node. */
+  #standBy(): void {
+    const { log, plan } = this.#options;
+    const { client = null, name = plan.name } = readOwnNode(plan) ?? {};
+    if (name !== plan.name) {
+      const how = `the member ${name} runs in dataDir ${plan.dataDir}, and ${plan.name} needs a directory of its own`;
+      return this.#fail(how, EXIT.usage, { node: plan.name });
+    }
+    // The addresses also differ during a reload that changes them, so this is no failure.
+    if (client !== null && normalAddress(client) !== normalAddress(plan.endpoints[0]) && !this.#hasWarned) {
+      this.#hasWarned = true;
+      const how = `the node that runs in dataDir ${plan.dataDir} is at ${client}, not at ${plan.endpoints[0]}`;
+      log("warn", { node: name }, `${how}: if it is another service's, give each a directory of its own`);
+    }
+    this.#startAfter(LOCK_EVERY_MS, "standby");
+  }
+
+  #fail(how: string, exitCode: number | null, fields: object): void {
+    this.failure = new EmbedError("NODE_FAILED", how, exitCode);
+    this.#options.log("error", fields, `${how}; it is not started again`);
+    this.workers.leave();
+    this.#enter("failed");
   }
 
   #ended(end: Awaited<NodeProcess["ended"]>, ranMs: number): void {
@@ -75,11 +109,8 @@ export class Supervisor {
     const how = `the node has ended (${describeEnding(end)})${end.reason === null ? "" : `: ${end.reason}`}`;
     if (this.#isClosing) {
       if (end.code !== EXIT.done) log("error", fields, how);
-    } else if (FINAL_CODES.has(end.code)) {
-      this.failure = new EmbedError("NODE_FAILED", how, end.code);
-      log("error", fields, `${how}; it is not started again`);
-      this.#enter("failed");
-    } else {
+    } else if (FINAL_CODES.has(end.code)) this.#fail(how, end.code, fields);
+    else {
       if (ranMs >= STEADY_MS) this.#pauseMs = PAUSE_MS_MIN;
       log(
         "warn",

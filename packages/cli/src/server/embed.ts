@@ -1,6 +1,7 @@
 // This module is `raftkv/embed`. It imports no other code of raftkv statically, so that it still loads inside a service's
 // bundle and can explain what is wrong there.
 import { existsSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type * as Implementation from "../embed/embedded-node.js";
@@ -9,17 +10,15 @@ import type { EmbedOptions, EmbeddedNode } from "../embed/types.js";
 
 export type * from "../embed/types.js";
 
-/** Returns the path of a file of raftkv, which is given relative to this module. */
-function installed(path: string): string {
-  // A CommonJS bundle has no `import.meta.url`.
-  const url = import.meta.url as string | undefined;
-  const file = url?.startsWith("file:") === true ? join(dirname(fileURLToPath(url)), path) : null;
-  if (file !== null && existsSync(file)) return file;
-  throw new EmbedError(
-    "NOT_INSTALLED",
-    `raftkv/embed cannot find ${file ?? path}, which the node's process needs: ` +
-      "mark raftkv as external in your bundler, and install it beside the bundle",
-  );
+/** Returns the paths of the command and of the implementation, or nothing in a bundle that has no URL. */
+function paths(): readonly string[] {
+  if ((import.meta.url as string | undefined)?.startsWith("file:") !== true) return [];
+  // These expressions do nothing but lead a tracer to all that the node needs. Next.js follows the first, and
+  // @vercel/nft the second.
+  const require = createRequire(import.meta.url);
+  void [() => require.resolve("../../bin/traced.cjs"), new URL("../../bin/traced.cjs", import.meta.url)];
+  const here = dirname(fileURLToPath(import.meta.url));
+  return ["../../bin/raftkv.cjs", "../embed/embedded-node.js"].map((path) => join(here, path));
 }
 
 /**
@@ -28,9 +27,20 @@ function installed(path: string): string {
  * @throws an error whose `code` is BAD_CONFIGURATION, NOT_INSTALLED or NODE_FAILED.
  */
 export async function embedNode(options: EmbedOptions): Promise<EmbeddedNode> {
-  const program = installed("../../bin/raftkv.cjs");
+  const [program = "", implementation = ""] = paths();
+  const missing = [program, implementation].find((path) => !existsSync(path));
+  if (missing !== undefined) {
+    // Only an installed raftkv has this module in its own place.
+    const remedy = existsSync(join(dirname(implementation), "errors.js"))
+      ? "the build has left it out, so ship all of node_modules/raftkv and its dependencies"
+      : "mark raftkv as external in your bundler, and install it beside the bundle";
+    throw new EmbedError(
+      "NOT_INSTALLED",
+      `raftkv/embed cannot find ${missing || "the files"}, which the node's process needs: ${remedy}`,
+    );
+  }
   // The computed specifier keeps bundlers from following the import into a native module.
-  const specifier = pathToFileURL(installed("../embed/embedded-node.js")).href;
+  const specifier = pathToFileURL(implementation).href;
   const { start } = (await import(/* webpackIgnore: true */ specifier)) as typeof Implementation;
   return start(program, options);
 }

@@ -1,12 +1,13 @@
 import { execFile } from "node:child_process";
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { nodeFileTrace } from "@vercel/nft";
 import { expect } from "chai";
 import { rolldown } from "rolldown";
-import { PATIENCE_MS, closeWithTest, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, httpGet, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { probeStatus } from "../../dist/cluster/probe.js";
 import { embedNode } from "../../dist/server/embed.js";
 import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/server/embed.js";
@@ -105,6 +106,73 @@ describe("embedNode (C14)", () => {
     const error = await failureOf(embed(a));
     expect(error).to.include({ code: "NODE_FAILED", exitCode: 2 });
     expect(error.message).to.contain("ENOTDIR");
+  });
+
+  it("gives no client of another service's cluster that has its ports, even under the same name", async () => {
+    const [shop] = await planMembers(1);
+    const [{ dataDir }] = await planMembers(1);
+    // The blog has a cluster of its own at first, and later an empty directory.
+    const earlier = await embed({ ...shop, dataDir });
+    await earlier.node.ready(PATIENTLY);
+    await earlier.node.close();
+    const { node } = await embed(shop);
+    await node.ready(PATIENTLY);
+    for (const [directory, code] of [
+      [dataDir, "WRONG_CLUSTER"],
+      [`${dataDir}-new`, "UNAVAILABLE"],
+    ] as const) {
+      const blog = await embed({ ...shop, dataDir: directory });
+      expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({ code });
+      await blog.node.close();
+    }
+  });
+
+  itLong("gives a member that has lost its disk a client of its cluster before it is replaced", async () => {
+    const all = await planMembers(3);
+    const [first, ...others] = await Promise.all(all.map(embed));
+    await Promise.all([first, ...others].map(async (copy) => copy?.node.ready(PATIENTLY)));
+    await first?.node.close();
+    const { node } = await embed({ ...all[0], dataDir: `${all[0].dataDir}-new` });
+    await (await node.client(PATIENTLY)).put("key", "value");
+    expect(await failureOf(node.ready({ timeoutMs: 100 }))).to.include({ code: "TIMEOUT" });
+  });
+
+  it("fails if another member runs in its directory, and warns of its own name at another address", async () => {
+    const [a, b] = await planMembers(3);
+    await embed(a);
+    const error = await failureOf(embed({ ...a, name: b?.name ?? "" }));
+    expect(error).to.include({ code: "NODE_FAILED", exitCode: 2 });
+    expect(error.message).to.contain("the member a runs in dataDir");
+    const [elsewhere] = await planMembers(1);
+    const { lines } = await embed({ ...elsewhere, dataDir: a.dataDir });
+    expect(lines.map(({ message }) => message).join()).to.contain("give each a directory of its own");
+  });
+
+  it("closes only once the worker that takes over has a voting node, as a reload needs it", async () => {
+    const [a] = await planMembers(1);
+    const [old, fresh] = [await embed(a), await embed(a)];
+    await fresh.node.ready(PATIENTLY);
+    expect(fresh.node.state).to.equal("standby");
+    await old.node.close();
+    expect((await httpGet(a.members["a"]?.client ?? "", "/voting")).ok).to.equal(true);
+  });
+
+  itLong("runs from the files that a tracer ships, as a standalone build of Next.js has them", async () => {
+    const [a] = await planMembers(1);
+    const base = fileURLToPath(new URL("../../../..", import.meta.url));
+    const shipped = temporaryDirectory({ disk: true });
+    closeWithTest({ close: () => rmSync(shipped, { recursive: true }) });
+    for (const file of (await nodeFileTrace([ENTRY], { base })).fileList)
+      cpSync(join(base, file), join(shipped, file), { recursive: true, verbatimSymlinks: true });
+    const { stdout } = await runNodeJs(
+      "--eval",
+      `require(${JSON.stringify(join(shipped, relative(base, ENTRY)))}).embedNode(${JSON.stringify(a)}).then(async (node) => {
+        await (await node.client({ timeoutMs: ${PATIENCE_MS} })).auth.addUser("ann", "needs the worker thread");
+        console.log((await fetch("http://${a.members["a"]?.client}/console/page.js")).status);
+        await node.close();
+      });`,
+    );
+    expect(stdout).to.contain("200");
   });
 
   itLong("waits longer and longer for a port that is in use", async () => {

@@ -1,3 +1,4 @@
+import type { Welcome } from "@raftkv/protocol";
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
 import { toCredentials } from "../auth/credentials.js";
@@ -122,6 +123,8 @@ export interface Settings {
   readonly credentials: Credentials | null;
   readonly timeoutMs: number;
   readonly clusterId: string | null;
+  /** Returns why a node must not be used for now, or null. It is asked unless the node is of the client's cluster. */
+  readonly whyForeign: (welcome: Welcome) => string | null;
   readonly onMixedClusters: (reason: RaftKvError) => void;
   readonly clientName: string;
   readonly connectTimeoutMs: number;
@@ -151,6 +154,7 @@ export function toSettings(options: GivenConnectOptions): Settings {
     credentials: toCredentials(options.user, options.password),
     timeoutMs: toMilliseconds("timeoutMs", options.timeoutMs, 5_000),
     clusterId: clusterId === null ? null : toText("clusterId", clusterId),
+    whyForeign: () => null,
     onMixedClusters: toCallback("onMixedClusters", options.onMixedClusters) ?? warn,
     clientName: toText("clientName", clientName),
     connectTimeoutMs: toMilliseconds("connectTimeoutMs", options.connectTimeoutMs, 2_000),

@@ -137,10 +137,9 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   opened(connection: Connection, welcome: Welcome): void {
-    const { clusterId } = this.#pool;
-    if (clusterId !== null && welcome.clusterId !== "" && welcome.clusterId !== clusterId) {
-      const message = `node ${welcome.nodeName} is of cluster ${welcome.clusterId}, not ${clusterId}`;
-      connection.fail(new RaftKvError("WRONG_CLUSTER", message));
+    const refusal = this.otherClusters.refusalOf(welcome);
+    if (refusal !== null) {
+      connection.fail(refusal);
       return;
     }
     // A node reports an empty cluster id until its cluster has formed.

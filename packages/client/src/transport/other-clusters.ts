@@ -1,5 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
-import type { EndpointReport } from "@raftkv/protocol";
+import type { EndpointReport, Welcome } from "@raftkv/protocol";
 import type { ConnectionPool } from "./connection-pool.js";
 import type { Endpoint } from "./endpoints.js";
 import { callListener } from "../watch/listener.js";
@@ -33,6 +33,19 @@ export class OtherClusters {
   /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
   get mixture(): RaftKvError | null {
     return this.#mixtureOf(this.#pool.endpoints.foreign());
+  }
+
+  /** Returns the reason not to use the node that has sent `welcome`, or null. */
+  refusalOf(welcome: Welcome): RaftKvError | null {
+    const { clusterId } = this.#pool;
+    if (welcome.clusterId === clusterId) return null;
+    if (clusterId !== null && welcome.clusterId !== "")
+      return new RaftKvError(
+        "WRONG_CLUSTER",
+        `node ${welcome.nodeName} is of cluster ${welcome.clusterId}, not ${clusterId}`,
+      );
+    const why = this.#settings.whyForeign(welcome);
+    return why === null ? null : new RaftKvError("UNAVAILABLE", why);
   }
 
   /** Called when `connect` resolves. From then on, mixed clusters are reported through `onMixedClusters`. */

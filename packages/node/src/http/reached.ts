@@ -6,6 +6,7 @@ export interface ReachedSource {
   readonly formation: Formation;
   readonly linkTo: PeerTransport["linkTo"];
   readonly service: () => Service;
+  readonly isStopping: () => boolean;
 }
 
 /**
@@ -24,6 +25,7 @@ export class Reached {
 
   /** Returns null once the voters have reached this member. Concurrent callers share one question to the leader. */
   async whyNot(): Promise<string | null> {
+    if (this.#source.isStopping()) return "this node is stopping";
     if (this.#hasPassed) return null;
     const reason = await (this.#asking ??= this.#ask().finally(() => (this.#asking = null)));
     this.#hasPassed ||= reason === null;

@@ -1,0 +1,43 @@
+import { closeSync, openSync } from "node:fs";
+import { join } from "node:path";
+import { tryLock } from "fs-native-extensions";
+
+/** Every process that would run the node holds a shared lock, so that one that leaves can tell whether any stays. */
+export class Workers {
+  readonly #path: string;
+  #lock: number | null = null;
+
+  constructor(dataDir: string) {
+    this.#path = join(dataDir, "embed.workers");
+  }
+
+  /** A call that fails can be repeated, and costs only the others' wait for this process. */
+  join(): void {
+    this.#lock ??= this.#take({ shared: true }) ?? null;
+  }
+
+  leave(): void {
+    if (this.#lock !== null) closeSync(this.#lock);
+    this.#lock = null;
+  }
+
+  /** Whether another process has joined. This one must have left. */
+  get hasOthers(): boolean {
+    const lock = this.#take({ shared: false });
+    if (typeof lock === "number") closeSync(lock);
+    return lock === null;
+  }
+
+  /** Returns null if the lock is taken, and undefined if the file cannot be used. */
+  #take(how: { readonly shared: boolean }): number | null | undefined {
+    let file: number | undefined;
+    try {
+      file = openSync(this.#path, "a+");
+      if (tryLock(file, how)) return file;
+    } catch {
+      if (file === undefined) return undefined;
+    }
+    closeSync(file);
+    return null;
+  }
+}
