@@ -57,6 +57,11 @@ install --owner=raftkv --group=raftkv --mode=0600 "$folder/key.pem" "$certificat
 install --mode=0644 "$folder/cert.pem" "$certificates/cert.pem"
 [ -e "$certificates/ca.pem" ] || install --mode=0644 "$folder/ca.pem" "$certificates/ca.pem"
 [ -e $unit ] || install -D --mode=0644 "$folder/raftkv@.service" $unit
+# The unit of an earlier version does not let the node write its cluster-file.
+if ! grep -q '^ReadWritePaths=.*/state' $unit; then
+  mkdir -p $unit.d
+  printf '[Service]\nReadWritePaths=-/etc/raftkv/%%i/state\n' >$unit.d/cluster-file.conf
+fi
 if [ ! -e "$settings" ]; then
   sed -e "/^data-dir:/s|\${configDir}/data|$data|" -e "s|\${configDir}|$certificates|" "$folder/raftkv.yaml" >"$settings.new"
   chmod 0644 "$settings.new"

@@ -2,7 +2,4 @@
 export * from "./for-console.js";
 export { JsonError, JsonReader } from "./net/json-reader.js";
 export { bodiesOf } from "./service/node-service.js";
-export { foreignWarning } from "./peer/foreign-members.js";
-export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { membersToRestore, restoreNode } from "./offline/restore-node.js";
-export { changedSettings, openConfigFile } from "./settings/config-file.js";

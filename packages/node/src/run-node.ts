@@ -34,8 +34,8 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
   });
   // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
   const abandoned = parent === undefined ? [] : [parent.stop];
-  const mayHaveGrown = process.env[NEW_CLUSTER_VARIABLE] !== "1";
-  const node = await Promise.race([startNode(options, parts, mayHaveGrown), crash, ...abandoned]).catch(
+  const mayHaveCluster = process.env[NEW_CLUSTER_VARIABLE] !== "1";
+  const node = await Promise.race([startNode(options, parts, mayHaveCluster), crash, ...abandoned]).catch(
     (error: unknown) => {
       throw withRemedy(error, options);
     },

@@ -23,17 +23,16 @@ import { demandWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
- * @param mayHaveGrown whether a node that is listed alone may once have been given further members.
+ * @param mayHaveCluster whether a cluster may live on that this node once belonged to. A test's nodes have none.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(
   given: StartOptions,
   parts: NodeParts = {},
-  mayHaveGrown = false,
+  mayHaveCluster = false,
 ): Promise<Node> {
   const options = withDefaults(given);
-  // With --init, the listed nodes are all empty only at a first start, unless a single lost disk empties them all.
-  const listensFirst = options.auto === true || (mayHaveGrown && options.initialCluster.length === 1);
+  const listensFirst = options.auto === true || mayHaveCluster;
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
   demandWritable(options.dataDir);

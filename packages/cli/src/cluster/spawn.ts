@@ -6,7 +6,7 @@ import { EXIT, exitMeaning } from "../exit-codes.js";
 import { nodeDirectory, nodeLogPath } from "./directory.js";
 import type { ClusterNode, ClusterState } from "./directory.js";
 import { exitReason } from "./last-words.js";
-import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal";
+import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal/light";
 import { tuning } from "./node-environment.js";
 import type { Environment } from "./node-environment.js";
 

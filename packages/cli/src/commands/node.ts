@@ -29,6 +29,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
     "dataDir",
     "auto",
     "clusterId",
+    "clusterFile",
     "init",
     "join",
     "initialCluster",

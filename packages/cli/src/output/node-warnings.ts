@@ -1,4 +1,4 @@
-import { foreignWarning } from "@raftkv/node/internal";
+import { foreignWarning } from "@raftkv/node/internal/light";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. Older nodes lack some of the fields. */

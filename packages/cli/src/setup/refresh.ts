@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberInfo } from "@raftkv/client";
 import { parseMembers } from "@raftkv/node/configuration";
-import { changedSettings, openConfigFile } from "@raftkv/node/internal";
+import { changedSettings, openConfigFile } from "@raftkv/node/internal/light";
 import { CLIENT_FILES, readEndpoints } from "../connect/client-folder.js";
 import { SETTINGS_FILE, endpointsOf, membersFile } from "./folders.js";
 import { addressOf, peerEntry, wordsOf } from "./machines.js";

@@ -112,14 +112,16 @@ export async function addMember(
   const removed = readRemoved(directory);
   const stillRemoved = removed.filter(({ name }) => name !== machine.name);
   // A removed member's folder may hold its data, so the folder is kept under a hidden name.
-  if (stillRemoved.length < removed.length && existsSync(path))
-    renameSync(path, join(directory, "nodes", `.${machine.name}.removed-${Date.now()}`));
-  writeAll(
-    new Map<string, string | Folder>([
-      [path, folder],
-      [join(directory, MEMBERS), membersFile([...others, machine], stillRemoved)],
-    ]),
-  );
+  const isReused = stillRemoved.length < removed.length && existsSync(path);
+  const kept = join(directory, "nodes", `.${machine.name}.removed-${Date.now()}`);
+  if (isReused) renameSync(path, kept);
+  try {
+    const list = membersFile([...others, machine], stillRemoved);
+    writeAll(new Map<string, string | Folder>().set(path, folder).set(join(directory, MEMBERS), list));
+  } catch (error) {
+    if (isReused) renameSync(kept, path);
+    throw error;
+  }
   return issued("nodes", machine.name, folder);
 }
 

@@ -88,6 +88,23 @@ describe("snapshot restore --config", () => {
     await serve();
   });
 
+  it("takes the members from the node's data, and corrects their outdated addresses in the settings", async () => {
+    const own = /n1=\S+/.exec(settings)?.[0] ?? "";
+    writeFileSync(config(), `${settings.replace(own, `${own},n2=127.0.0.1:9`)}auto: true\n`);
+    expect((await restore()).out.toString()).to.contain("n1 is its only member");
+    await restore("--initial-cluster", `${own},n2=127.0.0.1:10`);
+    const { initialCluster, start } = parseNodeOptions({ config: config() }, {});
+    expect([initialCluster[1]?.port, start]).to.deep.equal([10, "join"]);
+    writeFileSync(config(), settings);
+    expect((await restore()).out.toString()).to.contain("Do the same for n2");
+  });
+
+  it("keeps a log whose node.json and store are gone, as a damaged witness has it", async () => {
+    for (const name of ["node.json", "groups"]) rmSync(join(dataDir(), name), { recursive: true });
+    const [, aside = ""] = /is kept in (.+)/.exec((await restore()).err) ?? [];
+    expect(readdirSync(join(aside, "wal")).join()).to.contain(".wal");
+  });
+
   it("warns at the start if the settings list members that the restore was not told of", async () => {
     await restore();
     const { err } = await check("--initial-cluster", `${/n1=\S+/.exec(settings)?.[0]},n2=127.0.0.1:9`);

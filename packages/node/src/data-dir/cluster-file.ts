@@ -4,11 +4,16 @@ import { parseMembers } from "../settings/options.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { replaceFileDurably } from "./durable-file.js";
 import { createDirectory } from "./identity.js";
-import type { NodeRecord } from "./identity.js";
+import type { MemberRecord, NodeRecord } from "./identity.js";
 
 export interface KnownCluster {
   readonly clusterId: string;
   readonly members: readonly InitialMember[];
+}
+
+/** Returns the member's entry in `--initial-cluster`. */
+export function entryOf({ name, peer, witness }: MemberRecord): string {
+  return `${name}=${peer}${witness ? "/witness" : ""}`;
 }
 
 /** Whether the node has belonged to a cluster before. Even a damaged file proves that (R33). */
@@ -33,6 +38,7 @@ export class ClusterFile {
   readonly #path: string | undefined;
   readonly #warn: (message: string) => void;
   #text: string | null = null;
+  #hasSeenLeader = false;
 
   constructor({ clusterFile }: NodeOptions, warn: (message: string) => void) {
     this.#path = clusterFile;
@@ -44,18 +50,18 @@ export class ClusterFile {
    * none may still have to start over (R31).
    */
   keep({ clusterId, members }: NodeRecord, hasLeader: boolean): void {
-    if (this.#path === undefined || (this.#text === null && !hasLeader)) return;
-    const entries = members.map(({ name, peer, witness }) => `${name}=${peer}${witness ? "/witness" : ""}`);
-    const text = `${JSON.stringify({ clusterId, members: entries }, null, 2)}\n`;
+    this.#hasSeenLeader ||= hasLeader;
+    if (this.#path === undefined || !this.#hasSeenLeader) return;
+    const text = `${JSON.stringify({ clusterId, members: members.map(entryOf) }, null, 2)}\n`;
     if (text === this.#text) return;
     try {
       createDirectory(dirname(this.#path));
       replaceFileDurably(this.#path, text);
+      this.#text = text;
     } catch (error) {
       this.#warn(
         `--cluster-file cannot be written, so this node may form a new cluster if it loses its data: ${(error as Error).message}`,
       );
     }
-    this.#text = text;
   }
 }

@@ -2,22 +2,24 @@
 import { existsSync, lchownSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { nodeFileSystem } from "raft-ts";
-import { readClusterFile } from "../data-dir/cluster-file.js";
+import { entryOf, readClusterFile } from "../data-dir/cluster-file.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
+import { FIRST_GROUP } from "../group/open-group.js";
 import { formatHostPort } from "../settings/host-port.js";
-import { MEMBERS_ALLOWED } from "../settings/options.js";
+import { MEMBERS_ALLOWED, parseMembers } from "../settings/options.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { restoreSnapshot } from "./restore.js";
 import type { RestoreOptions, Restored } from "./restore.js";
 
+const GROUP = String(FIRST_GROUP);
 /** The identity comes first, because the old server must never start with a part of its log (R25). */
-const OWN_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json"];
+const OWN_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json", "root-reset.json"];
 
 export interface RestoredNode extends Restored {
   /** The directory that holds the node's earlier data, or null if it had none. */
@@ -31,8 +33,14 @@ export interface RestoredNode extends Restored {
  * @throws {ConfigurationError} if neither names any.
  */
 export function membersToRestore(options: NodeOptions): readonly InitialMember[] {
-  const { advertisePeer, initialCluster, name } = options;
-  const known = readClusterFile(options)?.members ?? [];
+  const { advertisePeer, dataDir, initialCluster, name } = options;
+  const record = recordIn(dataDir);
+  // An empty node's record only repeats its settings.
+  const isEmpty = record === null || (record.clusterId === null && record.restored === null);
+  const known =
+    (isEmpty ? null : parseMembers(record.members.map(entryOf).join())) ??
+    readClusterFile(options)?.members ??
+    [];
   // A node that has been given another address is being restored into other surroundings.
   const isItself = (member: InitialMember): boolean =>
     member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
@@ -63,7 +71,13 @@ export async function restoreNode(
       rmSync(staging, { recursive: true, force: true });
       const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
       const aside = setAside(dataDir, old);
-      moveContents(join(staging, "groups"), join(dataDir, "groups"), "");
+      const groups = join(dataDir, "groups");
+      // A witness has no store.
+      if (existsSync(join(staging, "groups"))) {
+        createDirectory(groups);
+        renameSync(join(staging, "groups", GROUP), join(groups, GROUP));
+        syncDirectory(groups);
+      }
       renameSync(recordPath(staging), recordPath(dataDir));
       syncDirectory(dataDir);
       return {
@@ -89,11 +103,17 @@ function recordIn(dataDir: string): NodeRecord | null {
   }
 }
 
+/** A witness has only a log. */
+function namesOfData(dataDir: string): string[] {
+  const parts = ["wal", "groups"].map((part) => join(dataDir, part)).filter((path) => existsSync(path));
+  return parts.flatMap((path) => readdirSync(path)).filter((name) => /^\d+$|\.wal$/.test(name));
+}
+
 /** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
 function setAside(dataDir: string, old: NodeRecord | null): string | null {
   const name = `${BEFORE_RESTORE}${new Date().toISOString().replaceAll(":", "")}`;
   const aside = join(dataDir, name);
-  const hasData = old === null ? existsSync(join(dataDir, "groups")) : old.clusterId !== null;
+  const hasData = old === null ? namesOfData(dataDir).length > 0 : old.clusterId !== null;
   createDirectory(aside);
   for (const file of OWN_FILES)
     if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));

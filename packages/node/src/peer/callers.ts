@@ -3,7 +3,10 @@ import { Periodic } from "../pace/periodic.js";
 
 /** The wait is counted in steps, so that it does not pass while the process stands still and hears nobody. */
 const STEP_MS = 250;
-/** Members dial a silent or refusing address again within 1.5 s, so 2 s without a call mean that nobody calls. */
+/**
+ * Each member dials a refusing address again within 1.5 s, on three lanes. A dial that a dead machine has swallowed can
+ * take longer, which is one reason for `--cluster-file`.
+ */
 const QUIET_STEPS = 8;
 
 /** Keeps a node from forming a cluster while the members of an existing one are calling it (R33). */

@@ -56,7 +56,7 @@ export function packagesIn(root: string): Package[] {
 
 /** `./internal` serves only raftkv's own packages, so it is no part of a build's promised surface. */
 function withoutInternal(whole: Package): Package {
-  const exports = Object.entries(whole.exports).filter(([path]) => path !== "./internal");
+  const exports = Object.entries(whole.exports).filter(([path]) => !/^\.\/internal(?:\/|$)/.test(path));
   return { ...whole, exports: Object.fromEntries(exports) };
 }
 

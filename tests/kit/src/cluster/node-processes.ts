@@ -1,6 +1,6 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import { environmentNameOf, freePorts } from "@raftkv/node";
-import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal";
+import { NEW_CLUSTER_VARIABLE } from "@raftkv/node/internal/light";
 import type { NodeStatus } from "@raftkv/node";
 import { atExit } from "../at-exit.js";
 import { httpGet } from "../http.js";

@@ -1,6 +1,8 @@
 import { writeFileSync } from "node:fs";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
-import { parseNodeOptions } from "@raftkv/node/configuration";
+import { parseMembers, parseNodeOptions } from "@raftkv/node/configuration";
+import { changedSettings, openConfigFile } from "@raftkv/node/internal/light";
+import { addressOf } from "../../setup/machines.js";
 import type { Context } from "../../context.js";
 import { usageError } from "../../errors.js";
 import { unescapeText } from "../../input/arguments.js";
@@ -43,7 +45,7 @@ export async function restoreWithSettings(
     },
   );
   const { about, aside, formerCluster } = restored;
-  const notes = await withoutClusterId(path);
+  const notes = fitSettings(path, members);
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId) {
     notes.push(
@@ -61,17 +63,40 @@ export async function restoreWithSettings(
   return { restored, name, dataDir, members, notes };
 }
 
-/** The restored cluster has a new id. `join` keeps an empty node from forming a cluster just as well, and needs none. */
-async function withoutClusterId(path: string): Promise<string[]> {
-  const { changedSettings, openConfigFile } = await import("@raftkv/node/internal");
-  if ((openConfigFile(path, undefined)?.given("clusterId") ?? null) === null) return [];
+/**
+ * Removes from the settings what would keep the restored cluster from forming: its old id, and old addresses, which
+ * override the restored ones at the first start. `join` keeps an empty node from forming a cluster without any id.
+ */
+function fitSettings(path: string, members: readonly InitialMember[]): string[] {
+  const given = (option: string): string | null =>
+    openConfigFile(path, undefined)?.given(option)?.text ?? null;
+  const hasOldId = given("clusterId") !== null;
+  const hasOldAddress = (parseMembers(given("initialCluster") ?? "") ?? []).some((listed) =>
+    members.some((member) => member.name === listed.name && entryOf(member) !== entryOf(listed)),
+  );
+  if (!hasOldId && !hasOldAddress) return [];
+  const list = members.map(entryOf);
+  const changes = {
+    "cluster-id": undefined,
+    init: undefined,
+    join: true,
+    ...(hasOldAddress ? { "initial-cluster": list } : {}),
+  };
+  const what = [
+    ...(hasOldId ? ['"join: true" in place of the old cluster-id'] : []),
+    ...(hasOldAddress ? [`${list.join()} as initial-cluster`] : []),
+  ].join(", and ");
   try {
-    writeFileSync(path, changedSettings(path, { "cluster-id": undefined, init: undefined, join: true }), {
-      flush: true,
-    });
+    writeFileSync(path, changedSettings(path, changes), { flush: true });
   } catch (error) {
-    const todo = `the data is restored, but ${path} still has the old cluster-id: put "join: true" in its place`;
-    throw usageError(`${todo} (${(error as Error).message})`, "BAD_OUTPUT");
+    throw usageError(
+      `the data is restored, but ${path} still needs ${what} (${(error as Error).message})`,
+      "BAD_OUTPUT",
+    );
   }
-  return [`${path} has "join: true" in place of the old cluster-id`];
+  return [`${path} now has ${what}`];
+}
+
+function entryOf({ host, name, port, witness }: InitialMember): string {
+  return `${name}=${addressOf(host, port)}${witness ? "/witness" : ""}`;
 }

@@ -1,0 +1,4 @@
+// This is the part of ./internal that loads neither the store nor the server, for commands and embedding services.
+export { foreignWarning } from "./peer/foreign-members.js";
+export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
+export { changedSettings, openConfigFile } from "./settings/config-file.js";
