@@ -28,7 +28,6 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
     "name",
     "dataDir",
     "auto",
-    "clusterId",
     "clusterFile",
     "init",
     "join",
