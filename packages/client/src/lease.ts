@@ -158,7 +158,8 @@ export class Lease {
       return;
     }
     // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
-    if (!hasReadReplies && this[RENEWALS].isUnanswered) return void setImmediate(() => this.#expire(true));
+    if (!hasReadReplies && this[RENEWALS].mayHaveSaved(this.#untilMs, this.#marginMs))
+      return void setImmediate(() => this.#expire(true));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
     this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
   }

@@ -35,6 +35,19 @@ describe("the guards of streams over HTTP", () => {
     }
   });
 
+  it("creates no stream at a path that an import holds", async () => {
+    const site = new Site(node.client);
+    const held = {
+      id: "0".repeat(32),
+      contentType: "",
+      ttlSeconds: null,
+      expiresAt: new Date(0),
+      closed: false,
+    };
+    await node.client.put("http-streams/paths/imported", JSON.stringify(held));
+    expect(await failureOf(site.send("PUT", "imported", TEXT))).to.equal("503 UNAVAILABLE");
+  });
+
   it("serves a request only if authorize returns true", async () => {
     let verdict: unknown;
     const site = new Site(node.client, { authorize: async () => verdict as boolean });

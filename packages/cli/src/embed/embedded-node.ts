@@ -61,14 +61,8 @@ class Embedded implements EmbeddedNode {
   async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
     this.#demandOpen();
     const { endpoints, tls } = this.#plan;
-    const { clusterId = null, name } = readOwnNode(this.#plan) ?? {};
-    const isOwn = name === this.#plan.name;
-    if (name !== undefined && !isOwn && this.#supervisor.failure !== null) throw this.#supervisor.failure;
-    const defaults = {
-      ...(tls === null ? {} : { tls: () => readTls(tls) }),
-      ...(clusterId === null || !isOwn ? {} : { clusterId: options.clusterId ?? clusterId }),
-    };
-    const client = await connectOnly({ ...defaults, ...options, endpoints }, (welcome) =>
+    const secured = tls === null ? {} : { tls: () => readTls(tls) };
+    const client = await connectOnly({ ...secured, ...options, endpoints }, (welcome) =>
       whyForeign(this.#plan, this.#isUp, welcome),
     );
     const close = client.close.bind(client);

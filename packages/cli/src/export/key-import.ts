@@ -34,7 +34,9 @@ export class KeyImport {
     // An expired path hides the stream from requests, and still keeps a sweeper from deleting its records as garbage.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
     this.#paths.push(entry);
-    await this.#batches.add(ifAbsent([key], [{ ...entry, value: Buffer.from(JSON.stringify(expired)) }]));
+    await this.#batches.add(
+      ifAbsent([key], [{ ...entry, ttlMs: 0, value: Buffer.from(JSON.stringify(expired)) }]),
+    );
   }
 
   /** Writes the keys that came before a stream, and begins that stream. */

@@ -117,12 +117,11 @@ describe("embedNode (C14)", () => {
     await earlier.node.close();
     const { node } = await embed(shop);
     await node.ready(PATIENTLY);
-    for (const [directory, code] of [
-      [dataDir, "WRONG_CLUSTER"],
-      [`${dataDir}-new`, "UNAVAILABLE"],
-    ] as const) {
+    for (const directory of [dataDir, `${dataDir}-new`]) {
       const blog = await embed({ ...shop, dataDir: directory });
-      expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({ code });
+      expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({
+        code: "UNAVAILABLE",
+      });
       await blog.node.close();
     }
   });

@@ -95,6 +95,10 @@ describe("snapshot restore --config", () => {
     await restore("--initial-cluster", `${own},n2=127.0.0.1:10`);
     const { initialCluster, start } = parseNodeOptions({ config: config() }, {});
     expect([initialCluster[1]?.port, start]).to.deep.equal([10, "join"]);
+    writeFileSync(config(), settings.replace(own, `${own},n2=127.0.0.1:11`));
+    expect((await restore()).err).to.match(
+      /--initial-cluster.*127.0.0.1:11, but n1 last knew .*127.0.0.1:10/,
+    );
     writeFileSync(config(), settings);
     expect((await restore()).out.toString()).to.contain("Do the same for n2");
   });

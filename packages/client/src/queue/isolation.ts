@@ -8,7 +8,7 @@ import type { WorkerConfig } from "./job-run.js";
 import { decodeJob } from "./layout.js";
 import type { Entry } from "./layout.js";
 
-/** A shift claims nothing for this long, so that its jobs end and a suspect can run alone. */
+/** A shift claims nothing for this long, so that its jobs end, and again while a suspect runs alone. */
 const PATIENCE_MS = 30_000;
 /** The limit of a suspect that shares its worker with no job at all. */
 const ALONE = 0;
@@ -31,6 +31,7 @@ export class Isolation {
   /** The time since which the shift has claimed nothing for the sake of a suspect, or null. */
   #waitingSinceMs: number | null = null;
   #patienceMs = PATIENCE_MS;
+  #aloneSinceMs = 0;
   /** The jobs that have outlasted the patience. They may never end, so the shift goes on with its work until they do. */
   #slow: (() => boolean)[] = [];
 
@@ -48,7 +49,12 @@ export class Isolation {
   /** Takes the jobs that the shift must claim at once out of the backlog. */
   take(backlog: Backlog, choice: Choice): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
-    for (const shift of this.#all) if (shift.#holdsOneAlone) return [];
+    const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
+    if (lone !== undefined) {
+      // The suspect may never end, or wait for another job. Jobs without any crash have an attempt to spare for it.
+      const isPatient = performance.now() - lone.#aloneSinceMs <= PATIENCE_MS;
+      return isPatient ? [] : backlog.take(choice, (entry) => this.#limitOf(entry) === null);
+    }
     const mayWait = this.#mayWait();
     let [isFirst, isClosed, isWaiting] = [true, false, false];
     const admits = (entry: Entry): boolean => {
@@ -58,7 +64,7 @@ export class Isolation {
         const isQuiet = isFirst && [...this.#all].every((shift) => shift.#isIdle);
         [isClosed, isWaiting] = [isQuiet || mayWait, !isQuiet && mayWait];
         if (!isQuiet) return false;
-        this.#patienceMs = PATIENCE_MS;
+        [this.#patienceMs, this.#aloneSinceMs] = [PATIENCE_MS, performance.now()];
       } else if (limit !== null && this.#suspects.length >= this.#roomBeside(limit)) return false;
       if (limit !== null) this.#suspects.push({ entry, limit });
       isFirst = false;

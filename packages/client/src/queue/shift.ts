@@ -27,6 +27,8 @@ const STARTING = { ms: 20, restTurns: 3 };
 const LEASE_SHARE_MIN = 0.6;
 /** While suspects keep the shift from claiming the due jobs, it looks this often whether that has changed. */
 const PASSED_OVER_MS = 100;
+/** A further page behind this many suspects still fits into the backlog's window. */
+const PASSED_OVER_MAX = 3_072;
 const CLAIM_ENTRIES_MAX = 128;
 const CLAIM_BYTES_PER_ENTRY = 64;
 
@@ -154,7 +156,12 @@ export class Shift {
     if (this.#hasHesitated) this.#pausedUntilMs = performance.now() + hesitationMs;
     else {
       const entries = this.#isolation.take(backlog, { count, among: Math.min(due, spread), due });
-      if (entries.length === 0) return this.#wakeIn(PASSED_OVER_MS);
+      if (entries.length === 0) {
+        // Suspects that must wait can fill the view, and hide the jobs behind them.
+        if (due < PASSED_OVER_MAX && backlog.needsRead(due + 1, nowMs))
+          this.#await(backlog.read({ signal, timeoutMs: READ_TIMEOUT_MS }));
+        return this.#wakeIn(PASSED_OVER_MS);
+      }
       void this.#claim(entries);
     }
     this.wake();

@@ -28,6 +28,12 @@ export class Renewals {
     return (this.#unanswered.at(-1) ?? -Infinity) + this.#ttlMs - performance.now();
   }
 
+  /** Whether an unanswered renewal was sent in time, before `untilMs`, and would still hold for `marginMs`. */
+  mayHaveSaved(untilMs: number, marginMs: number): boolean {
+    const endMs = performance.now() + marginMs;
+    return this.#unanswered.some((sentAt) => sentAt < untilMs && sentAt + this.#ttlMs > endMs);
+  }
+
   /** Resolves in a callback of its own, right after `keepUp`, so that the times of blocking callers do not add up. */
   pace(): Promise<void> {
     return new Promise((resolve) => setImmediate(() => resolve(this.keepUp())));

@@ -25,6 +25,17 @@ function blocking(test: (scene: Scene) => Promise<void>): () => Promise<void> {
     });
 }
 
+describe("code that blocks the event loop for longer than a lease's TTL", () => {
+  it("finds its lock lost before it takes another step", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const lock = await (await cluster.connect()).lock("lock", { ttlSeconds: 2 });
+      await pause(100);
+      cluster.driver.nowMs += 2_500;
+      await pause(1);
+      expect(lock.signal.aborted).to.equal(true);
+    }));
+});
+
 describe("code that blocks the event loop for less than half of a lease's TTL keeps the lease", () => {
   for (const moment of ["at once", "after a read", "after a timer"])
     it(

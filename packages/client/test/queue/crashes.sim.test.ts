@@ -78,6 +78,23 @@ describe("a job that crashes its workers (C15)", () => {
     }),
   );
 
+  const suspect = (at: number) =>
+    `queues/jobs/v1/due/${"0".repeat(15)}-${String(at).padStart(12, "0")}-${"0".repeat(16)}`;
+  const LAST_ATTEMPT = '[null,2,3,0,null,null]\n"suspect"';
+
+  it(
+    "lets other jobs run beside a suspect that never returns, even behind a page of further suspects",
+    onOneNode(async ({ client, jobs }) => {
+      await Promise.all(Array.from({ length: 600 }, (_, at) => client.put(suspect(at), LAST_ATTEMPT)));
+      await jobs.add("later");
+      const runs: unknown[] = [];
+      jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });
+      await until("the later job has run", () => runs.length > 1, PATIENT);
+      await pause(120_000);
+      expect(runs).to.deep.equal(["suspect", "later"]);
+    }),
+  );
+
   it(
     "does not stop a worker for good that cannot run it alone, because another handler never returns",
     onOneNode(async ({ client, jobs }) => {
@@ -85,8 +102,7 @@ describe("a job that crashes its workers (C15)", () => {
       const runs: unknown[] = [];
       jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });
       await reaches(jobs, { active: 1 });
-      const name = `${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`;
-      await client.put(`queues/jobs/v1/due/${name}`, '[null,2,3,0,null,null]\n"suspect"');
+      await client.put(suspect(0), LAST_ATTEMPT);
       await jobs.add("later");
       await reaches(jobs, { active: 1, waiting: 1 });
       expect(runs).to.deep.equal(["hangs", "later"]);

@@ -13,6 +13,14 @@ export async function create(paths: Paths, path: string, request: Incoming): Pro
   const messages = splitMessages(await readBody(request, bytes), wanted.contentType, records);
   return retryConflicts(async () => {
     const entry = await paths.find(path);
+    // `raftkv import` holds a path in this way. A new stream there would have the sweeper delete both streams.
+    if (entry?.contentType === "")
+      throw new HttpError(
+        503,
+        "UNAVAILABLE",
+        "this stream is being imported: wait, or repeat the import if it was interrupted",
+        { "retry-after": "1" },
+      );
     if (entry !== null && entry.remainingMs > 0) {
       if (isSame(entry, wanted)) return describeEntry(paths, entry);
       const message = "a stream with another content type, expiry or closure exists at this path";

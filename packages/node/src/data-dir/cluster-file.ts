@@ -12,7 +12,7 @@ export interface KnownCluster {
 }
 
 /** Returns the member's entry in `--initial-cluster`. */
-export function entryOf({ name, peer, witness }: MemberRecord): string {
+export function entryOf({ name, peer, witness }: Pick<MemberRecord, "name" | "peer" | "witness">): string {
   return `${name}=${peer}${witness ? "/witness" : ""}`;
 }
 

@@ -30,7 +30,7 @@ export interface RestoredNode extends Restored {
 
 /**
  * Returns the members that the node last knew, and otherwise those of its settings, which may date from the founding.
- * @throws {ConfigurationError} if neither names any.
+ * @throws {ConfigurationError} if neither names any, or if they differ in an address.
  */
 export function membersToRestore(options: NodeOptions): readonly InitialMember[] {
   const { advertisePeer, dataDir, initialCluster, name } = options;
@@ -44,7 +44,18 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
   // A node that has been given another address is being restored into other surroundings.
   const isItself = (member: InitialMember): boolean =>
     member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
-  if (known.some(isItself)) return known;
+  if (known.some(isItself)) {
+    // Either the member has moved since the settings were written, or the operator has just corrected them.
+    const isElsewhere = (listed: InitialMember): boolean =>
+      known.some(
+        (member) => member.name === listed.name && formatHostPort(member) !== formatHostPort(listed),
+      );
+    if (!initialCluster.some(isElsewhere)) return known;
+    const listOf = (list: readonly InitialMember[]): string =>
+      list.map((member) => entryOf({ ...member, peer: formatHostPort(member) })).join();
+    const choice = `the members with their addresses, because the settings have ${listOf(initialCluster)}, but ${name} last knew ${listOf(known)}`;
+    throw new ConfigurationError("--initial-cluster", null, choice);
+  }
   if (initialCluster.length > 0) return initialCluster;
   throw new ConfigurationError("--initial-cluster", null, MEMBERS_ALLOWED);
 }
@@ -63,6 +74,13 @@ export async function restoreNode(
   const old = recordIn(dataDir);
   if (old !== null && old.name !== name)
     throw new ConfigurationError("--name", name, `"${old.name}", whose data ${dataDir} holds`);
+  const groups = join(dataDir, "groups");
+  if (existsSync(groups) && statSync(groups).dev !== statSync(dataDir).dev)
+    throw new ConfigurationError(
+      "--data-dir",
+      dataDir,
+      "a directory whose groups/ is on the same file system: move that away first",
+    );
   const made = createDirectory(join(dataDir, "wal"));
   const staging = join(dataDir, "restoring");
   try {
@@ -71,7 +89,6 @@ export async function restoreNode(
       rmSync(staging, { recursive: true, force: true });
       const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
       const aside = setAside(dataDir, old);
-      const groups = join(dataDir, "groups");
       // A witness has no store.
       if (existsSync(join(staging, "groups"))) {
         createDirectory(groups);
