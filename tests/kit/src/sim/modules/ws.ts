@@ -89,7 +89,10 @@ export class WebSocket extends EventEmitter {
   #dial({ hostname, pathname, port }: URL): Socket {
     const { handshakeTimeout, headers = {} } = this.#options;
     const socket = Socket.connect(hostname, Number(port));
-    const lines = Object.entries(headers).map(([name, value]) => `${name.toLowerCase()}: ${value}\r\n`);
+    // A node tells a WebSocket from a relayed page by this header, which `ws` always sends.
+    const lines = Object.entries({ ...headers, "sec-websocket-key": "simulated" }).map(
+      ([name, value]) => `${name.toLowerCase()}: ${value}\r\n`,
+    );
     socket.once("connect", () => {
       if (pathname !== PEER_PATH) this.#nameLane("client");
       socket.write(`GET ${pathname} HTTP/1.1\r\n${lines.join("")}\r\n`);
