@@ -175,13 +175,12 @@ export class Node implements RunningNode {
     const peer = await this.#transport.listen();
     const client = await this.#frontend.listen();
     warnOfRaisedLimit(this.#options, this.#logger);
-    const { members } = this.#formation.record;
     tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
     if (this.#formation.formed) this.#formed();
     else {
       this.#formation.start(listensFirst);
       if (!this.#formation.formed) {
-        const known = members.filter(({ serverId }) => serverId !== null).length;
+        const known = this.#formation.members.filter(({ serverId }) => serverId !== null).length;
         this.#logger.info({ known }, this.#whyNot());
       }
     }
@@ -254,7 +253,11 @@ export class Node implements RunningNode {
   #membersChanged(): void {
     this.#transport.connect();
     this.#frontend.membersChanged();
-    this.#clusterFile.keep(this.#formation.record, false);
+    this.#noteCluster(false);
+  }
+
+  #noteCluster(hasLeader: boolean): void {
+    this.#clusterFile.keep(this.#formation.record, hasLeader, this.#serving?.store?.revision ?? 0);
   }
 
   /** Stops this node after its removal from the cluster. It must never serve or campaign again (R25). */
@@ -285,7 +288,7 @@ export class Node implements RunningNode {
         this.#formation.configured(configuration, index, isCommitted),
       onLeaderChanged: (leader) => {
         this.#ticker?.wake();
-        this.#clusterFile.keep(this.#formation.record, leader !== null);
+        this.#noteCluster(leader !== null);
         this.#metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },

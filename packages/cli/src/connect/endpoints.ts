@@ -94,7 +94,7 @@ export function findEndpoints(
   const directory = localCluster(option, env, folder);
   if (directory !== null && readCluster(directory) !== null) return endpointsOf(directory);
   throw usageError(
-    `no cluster to talk to: give --endpoints HOST:PORT,… or set RAFTKV_ENDPOINTS; ` +
+    `no cluster to talk to: give --endpoints HOST:PORT,… or set RAFTKV_ENDPOINTS, or RAFTKV_CLIENT_DIR after \`raftkv setup\`; ` +
       `there is no .raftkv in ${folder} or above either`,
     "NO_ENDPOINTS",
   );

@@ -12,8 +12,14 @@ export function warningsOf(rows: readonly NodeRow[]): string[] {
     status?.diskFull && `alarm of ${name}: its disk is full`,
   ]);
   const isHeld = rows.some(({ status }) => status?.expiryHeld === true);
+  const members = rows.find(({ status }) => status?.role === "leader")?.status?.members ?? [];
   return [
     ...lines,
+    ...members.map(
+      ({ name, peer, serverId }) =>
+        serverId === null &&
+        `${name} is a member, but no node has answered for it at ${peer}: start it, or run \`raftkv member update\` or \`member remove\``,
+    ),
     isHeld && "nothing expires or is trimmed until: raftkv admin resume-expiry",
     // Only the leader compacts, so a follower's own limit does not matter.
     rows.find(({ status }) => status?.role === "leader")?.status?.history?.alarm,

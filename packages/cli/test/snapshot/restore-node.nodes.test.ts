@@ -60,11 +60,13 @@ describe("snapshot restore --config", () => {
   afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
   it("repeats no lease id, even if the backup is restored twice or a survivor is forced (F12)", async () => {
-    expect(await restore()).to.include({ code: 0 });
+    expect((await restore()).err).to.not.contain("fencing");
     const once = await serve();
     expect(once.token).to.be.above(original.token);
-    expect((await restore()).err).to.match(/last belonged to .*--bump-revision 200000000000/);
+    expect((await restore()).err).to.match(/last belonged to [^]*--bump-revision 200000000000/);
+    expect((await restore("--bump-revision", "200000000000")).err).to.not.contain("fencing");
     const twice = await serve();
+    expect(twice.token).to.be.above(once.token);
     await raftkv(["admin", "force-new-cluster", "--data-dir", dataDir(), "--yes"]);
     const all = [original, once, twice, await serve()].map(({ ids }) => ids);
     // The ids of one cluster are close together, so each cluster has a base of its own.

@@ -6,9 +6,14 @@ import { replaceFileDurably } from "./durable-file.js";
 import { createDirectory } from "./identity.js";
 import type { MemberRecord, NodeRecord } from "./identity.js";
 
+/** The revision is only needed to show the jump of a restore, and rounding it keeps elections from writing the file. */
+const REVISION_STEP = 1_000_000_000;
+
 export interface KnownCluster {
   readonly clusterId: string;
   readonly members: readonly InitialMember[];
+  /** The cluster has reached at least this revision. */
+  readonly revision: number;
 }
 
 /** Returns the member's entry in `--initial-cluster`. */
@@ -25,9 +30,11 @@ export function hasHadCluster({ clusterFile }: Pick<NodeOptions, "clusterFile">)
 export function readClusterFile({ clusterFile }: Pick<NodeOptions, "clusterFile">): KnownCluster | null {
   if (clusterFile === undefined) return null;
   try {
-    const found = JSON.parse(readFileSync(clusterFile, "utf8")) as { clusterId: string; members: string[] };
+    const found = JSON.parse(readFileSync(clusterFile, "utf8")) as Omit<KnownCluster, "members"> & {
+      members: string[];
+    };
     const members = parseMembers(found.members.join());
-    return members === null ? null : { clusterId: found.clusterId, members };
+    return members === null ? null : { ...found, members };
   } catch {
     return null;
   }
@@ -39,6 +46,7 @@ export class ClusterFile {
   readonly #warn: (message: string) => void;
   #text: string | null = null;
   #hasSeenLeader = false;
+  #revision = 0;
 
   constructor({ clusterFile }: NodeOptions, warn: (message: string) => void) {
     this.#path = clusterFile;
@@ -49,10 +57,11 @@ export class ClusterFile {
    * Records the cluster and its members. The first call must wait for a leader, because founders that have elected
    * none may still have to start over (R31).
    */
-  keep({ clusterId, members }: NodeRecord, hasLeader: boolean): void {
+  keep({ clusterId, members }: NodeRecord, hasLeader: boolean, revision: number): void {
     this.#hasSeenLeader ||= hasLeader;
+    this.#revision = Math.max(this.#revision, revision - (revision % REVISION_STEP));
     if (this.#path === undefined || !this.#hasSeenLeader) return;
-    const text = `${JSON.stringify({ clusterId, members: members.map(entryOf) }, null, 2)}\n`;
+    const text = `${JSON.stringify({ clusterId, members: members.map(entryOf), revision: this.#revision }, null, 2)}\n`;
     if (text === this.#text) return;
     try {
       createDirectory(dirname(this.#path));

@@ -68,8 +68,13 @@ export async function forceNewCluster(
 export function demandOwner(dataDir: string): void {
   // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
   const log = statOf(join(dataDir, "wal"));
-  if (log === null)
-    throw new DataDirectoryError("NO_DATA", `${dataDir} holds no node that has taken part in a cluster`);
+  if (log === null) {
+    const hint = statOf(join(dataDir, "data", "wal")) === null ? "" : `; ${join(dataDir, "data")} does`;
+    throw new DataDirectoryError(
+      "NO_DATA",
+      `${dataDir} holds no node that has taken part in a cluster${hint}`,
+    );
+  }
   const { uid } = log;
   const mine = process.getuid?.() ?? uid;
   if (mine === uid) return;

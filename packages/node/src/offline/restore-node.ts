@@ -1,6 +1,7 @@
 // A restore into a node's own data directory, which leaves the node ready to start with its usual settings.
 import { existsSync, lchownSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { peekCheckpoint } from "@raftkv/store";
 import { nodeFileSystem } from "raft-ts";
 import { entryOf, readClusterFile } from "../data-dir/cluster-file.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
@@ -26,6 +27,8 @@ export interface RestoredNode extends Restored {
   readonly aside: string | null;
   /** The id of the cluster to which the node last belonged, or null if that is unknown. */
   readonly formerCluster: string | null;
+  /** The highest revision that this node is known to have reached before, or 0. */
+  readonly formerRevision: number;
 }
 
 /**
@@ -88,6 +91,10 @@ export async function restoreNode(
     try {
       rmSync(staging, { recursive: true, force: true });
       const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
+      const known = readClusterFile(options);
+      const hasServed = (old?.clusterId ?? null) !== null;
+      const checkpoint = hasServed ? await peekCheckpoint(join(groups, GROUP)).catch(() => null) : null;
+      const formerRevision = Math.max(known?.revision ?? 0, checkpoint?.revision ?? 0);
       const aside = setAside(dataDir, old);
       // A witness has no store.
       if (existsSync(join(staging, "groups"))) {
@@ -100,7 +107,8 @@ export async function restoreNode(
       return {
         ...restored,
         aside,
-        formerCluster: readClusterFile(options)?.clusterId ?? old?.clusterId ?? null,
+        formerCluster: old?.clusterId ?? known?.clusterId ?? null,
+        formerRevision,
       };
     } finally {
       rmSync(staging, { recursive: true, force: true });

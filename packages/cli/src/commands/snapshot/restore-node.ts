@@ -44,13 +44,21 @@ export async function restoreWithSettings(
       return withNodeErrors(() => Promise.reject(error));
     },
   );
-  const { about, aside, formerCluster } = restored;
+  const { about, aside, formerCluster, formerRevision, revision } = restored;
   const notes = fitSettings(path, members);
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
-  if (formerCluster !== null && formerCluster !== about.clusterId) {
+  if (formerCluster !== null && formerCluster !== about.clusterId)
+    notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
+  // The node may have missed many of its cluster's last writes, so a small lead is not enough.
+  if (
+    restore.bumpRevision > 0 &&
+    formerRevision > 0 &&
+    revision < formerRevision + restore.bumpRevision / 10
+  ) {
+    const enough = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
     notes.push(
-      `the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}. If that one came from ` +
-        `a restore too, its fencing tokens are higher: restore again with --bump-revision ${2 * BUMP_REVISION}, or more than last time`,
+      `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +
+        `restore every member again with --bump-revision ${enough}`,
     );
   }
   const omitted = initialCluster.filter((listed) => !members.some((member) => member.name === listed.name));

@@ -128,7 +128,8 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
   tell(context, argv, restored, directory, [
     `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
-    `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
+    "These are the nodes of a local cluster. To restore a deployed node instead, give --config with its settings.\n" +
+      `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
   ]);
   return EXIT.done;
 }
@@ -218,7 +219,10 @@ function tell(
   // compare it with the output of `snapshot inspect`.
   const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
-  say(context, `The backup was saved at ${about.savedAt}.`);
+  say(
+    context,
+    `The backup was saved at ${about.savedAt}. With these options, the nodes know it as ${source}.`,
+  );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
   if (bumpOf(argv) === 0) say(context, tokens);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");

@@ -25,7 +25,9 @@ export function certificateFault(socket: Socket, who: CertificateFiles["who"]): 
   const { authorizationError, authorized } = socket as TLSSocket;
   if (!authorized) return String(authorizationError);
   // The same CA may also sign client certificates, and such a certificate must not let its holder act as a member.
-  return who === "members" && !isForServers(certificate) ? "it is for clients alone" : null;
+  return who === "members" && !isForServers(certificate)
+    ? "it is for clients alone, and this is the peer address"
+    : null;
 }
 
 export interface HandshakeFailure {

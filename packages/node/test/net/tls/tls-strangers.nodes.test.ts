@@ -107,7 +107,9 @@ describe("whom a node lets in that wants certificates", () => {
 
   it("no client as a member, though its certificate is of the same CA", async () => {
     const client = await answerTo(upgrade(PEER_PATH), clientTls("client"), "listenPeer");
-    expect(client.text).to.match(/^HTTP\/1\.1 403 Certificate Refused: it is for clients alone\r\n/);
+    expect(client.text).to.match(
+      /^HTTP\/1\.1 403 Certificate Refused: it is for clients alone, and this is the peer address\r\n/,
+    );
     // One of a member gets as far as its hello, which does not come here.
     const member = await answerTo(upgrade(PEER_PATH), clientTls("server"), "listenPeer");
     expect(member.text).to.match(/^HTTP\/1\.1 101 /);
