@@ -50,11 +50,8 @@ export async function restoreWithSettings(
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
   // The node may have missed many of its cluster's last writes, so a small lead is not enough.
-  if (
-    restore.bumpRevision > 0 &&
-    formerRevision > 0 &&
-    revision < formerRevision + restore.bumpRevision / 10
-  ) {
+  const leadMin = Math.min(restore.bumpRevision, BUMP_REVISION) / 10;
+  if (formerRevision > 0 && revision < formerRevision + leadMin) {
     const enough = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
     notes.push(
       `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +

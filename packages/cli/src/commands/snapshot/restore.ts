@@ -199,7 +199,7 @@ function tell(
   const { holdExpiry, json } = argv;
   const tokens =
     `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
-    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}.`;
+    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
   if (json) {
     if (bumpOf(argv) === 0) context.err.write(`note: ${tokens}\n`);
     sayJson(context, {
