@@ -52,7 +52,7 @@ async function expectLogins(endpoint: string, { logins }: Shown): Promise<void> 
   await withClient(endpoint, (client) => client.auth.disable(), ROOT_LOGIN);
 }
 
-function expectStreams(found: Imported["more"], expected: NonNullable<Imported["more"]>): void {
+function expectStreams(found: Imported["more"], expected: NonNullable<Imported["more"]>, agedMs = 0): void {
   expect(found?.streams).to.have.length(expected.streams.length);
   for (const [at, { info, records }] of expected.streams.entries()) {
     expect(found?.streams[at]?.info).to.deep.include(info);
@@ -60,14 +60,21 @@ function expectStreams(found: Imported["more"], expected: NonNullable<Imported["
   }
   expect(found?.expiring).to.have.all.keys(Object.keys(expected.expiring));
   for (const [key, leftMs] of Object.entries(expected.expiring))
-    expect(found?.expiring[key], key).to.be.within(leftMs - HOUR_MS, leftMs + HOUR_MS);
+    expect(found?.expiring[key], key).to.be.within(leftMs - agedMs - HOUR_MS, leftMs - agedMs + HOUR_MS);
 }
 
-async function expectShown(endpoint: string, { contents, more }: Shown): Promise<void> {
+async function expectShown(
+  endpoint: string,
+  { contents, more }: Shown,
+  { snapshot }: Expected,
+): Promise<void> {
   await expectContents(endpoint, contents);
   if (more === null) return;
   const found = await withClient(endpoint, (client) => readStreamsAndUsers(client, endpoint));
-  expectStreams(found, more);
+  // From log format 7 on, the time since the files were written counts toward a time to live (F11).
+  const agedMs =
+    (contents.logFormat ?? 0) < 7 ? 0 : Date.now() - Date.parse(String(snapshot.inspection["savedAt"]));
+  expectStreams(found, more, Math.max(0, agedMs));
   expect(found).to.deep.include({ users: more.users, roles: more.roles, etcdLease: more.etcdLease });
 }
 
@@ -130,7 +137,7 @@ function storedTests(release: Release): void {
     it("opens as the same member, with all that it showed (S3)", async () => {
       const endpoint = await start();
       const { clusterId, serverId } = expected.directory;
-      await expectShown(endpoint, expected.directory);
+      await expectShown(endpoint, expected.directory, expected);
       const status = await statusOf(endpoint);
       expect(status).to.include({ clusterId, serverId });
       expect(status.leaderLeases, "leader leases were on").not.to.equal(null);
@@ -212,7 +219,7 @@ function storedTests(release: Release): void {
       const node = await startNode(parseNodeOptions(settings, {}));
       try {
         await expectLogins(node.endpoint, expected.snapshot);
-        await expectShown(node.endpoint, expected.snapshot);
+        await expectShown(node.endpoint, expected.snapshot, expected);
         if (expected.snapshot.more !== null)
           await withClient(node.endpoint, (client) => expectConsumerGoesOn(client, { next: 13, end: 20 }));
         if (release.queueLayout !== null) await withClient(node.endpoint, expectJobsGoOn);
