@@ -10,8 +10,8 @@ export const MUTANTS: readonly Mutant[] = [
     'channel.once("timeout", () => resolve())',
   ]),
   inProcess("embed/supervisor.ts")("C14", "a node that was killed is not started again", [
-    "} else if (FINAL_CODES.has(end.code)) {",
-    "} else if (FINAL_CODES.has(end.code) || end.signal !== null) {",
+    "} else if (FINAL_CODES.has(end.code)) ",
+    "} else if (FINAL_CODES.has(end.code) || end.signal !== null) ",
   ]),
   inProcess("embed/supervisor.ts")("C14", "a node with bad settings is started again and again", [
     "new Set([EXIT.usage, ",

@@ -292,7 +292,8 @@ export class Formation {
     if (this.formed) return null;
     if (this.#founding === null ? lists(peer, this.#record) : hasSameFounders(this.#record, peer))
       this.#confirmedBy.add(peer.name);
-    this.#formWhenComplete();
+    // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
+    this.#formWhenComplete(peer.clusterId === clusterIdOf(this.#record));
     return null;
   }
 
@@ -374,8 +375,8 @@ export class Formation {
     if (this.#founding !== null && !this.formed && isComplete) this.#context.onIdentity();
   }
 
-  #formWhenComplete(): void {
-    if (this.formed || this.isJoining || !this.callers.isQuiet) return;
+  #formWhenComplete(hasBegun = false): void {
+    if (this.formed || this.isJoining || !(hasBegun || this.callers.isQuiet)) return;
     if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.#record) !== true) this.#form();
   }
 
