@@ -178,9 +178,6 @@ importers:
       ws:
         specifier: ^8.23.0
         version: 8.23.0
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
     devDependencies:
       '@raftkv/kit':
         specifier: workspace:*
@@ -445,17 +442,20 @@ importers:
         specifier: ^4.10.2
         version: 4.10.2
 
-  tests/jepsen-lite:
+  tests/checks:
     dependencies:
+      '@raftkv/bench':
+        specifier: workspace:*
+        version: link:../../bench
       '@raftkv/checker':
         specifier: workspace:*
         version: link:../../packages/checker
-      '@raftkv/cli':
-        specifier: workspace:*
-        version: link:../../packages/cli
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@raftkv/compatibility':
+        specifier: workspace:*
+        version: link:../compatibility
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd
@@ -465,6 +465,9 @@ importers:
       '@raftkv/http':
         specifier: workspace:*
         version: link:../../packages/http
+      '@raftkv/jepsen-lite':
+        specifier: workspace:*
+        version: link:../jepsen-lite
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../kit
@@ -477,25 +480,87 @@ importers:
       '@raftkv/store':
         specifier: workspace:*
         version: link:../../packages/store
-      cli-progress:
-        specifier: ^3.12.0
-        version: 3.12.0
       raft-ts:
         specifier: workspace:*
         version: link:../../packages/raft
       ws:
         specifier: ^8.23.0
         version: 8.23.0
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+    devDependencies:
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
+
+  tests/compatibility:
+    dependencies:
+      '@raftkv/cli':
+        specifier: workspace:*
+        version: link:../../packages/cli
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../../packages/fsm
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
+    devDependencies:
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
+
+  tests/jepsen-lite:
+    dependencies:
+      '@raftkv/checker':
+        specifier: workspace:*
+        version: link:../../packages/checker
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../../packages/fsm
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      '@raftkv/power-loss':
+        specifier: workspace:*
+        version: link:../power-loss
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../../packages/store
+      raft-ts:
+        specifier: workspace:*
+        version: link:../../packages/raft
       yargs:
         specifier: ^18.2.0
         version: 18.2.0
     devDependencies:
-      '@types/cli-progress':
-        specifier: ^3.11.6
-        version: 3.11.6
-      '@types/ws':
-        specifier: ^8.18.2
-        version: 8.18.2
       '@types/yargs':
         specifier: ^17.0.35
         version: 17.0.35
@@ -517,6 +582,9 @@ importers:
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../../packages/protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../../packages/store
       raft-ts:
         specifier: workspace:*
         version: link:../../packages/raft
@@ -524,6 +592,73 @@ importers:
       playwright-core:
         specifier: ^1.66.1
         version: 1.66.1
+
+  tests/power-loss:
+    dependencies:
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../../packages/fsm
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
+      '@raftkv/node':
+        specifier: workspace:*
+        version: link:../../packages/node
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../../packages/store
+      cli-progress:
+        specifier: ^3.12.0
+        version: 3.12.0
+      raft-ts:
+        specifier: workspace:*
+        version: link:../../packages/raft
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
+    devDependencies:
+      '@types/cli-progress':
+        specifier: ^3.11.6
+        version: 3.11.6
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
+
+  tests/sim:
+    dependencies:
+      '@raftkv/checker':
+        specifier: workspace:*
+        version: link:../../packages/checker
+      '@raftkv/client':
+        specifier: workspace:*
+        version: link:../../packages/client
+      '@raftkv/etcd':
+        specifier: workspace:*
+        version: link:../../packages/etcd
+      '@raftkv/fsm':
+        specifier: workspace:*
+        version: link:../../packages/fsm
+      '@raftkv/jepsen-lite':
+        specifier: workspace:*
+        version: link:../jepsen-lite
+      '@raftkv/kit':
+        specifier: workspace:*
+        version: link:../kit
+      '@raftkv/power-loss':
+        specifier: workspace:*
+        version: link:../power-loss
+      '@raftkv/protocol':
+        specifier: workspace:*
+        version: link:../../packages/protocol
+      '@raftkv/store':
+        specifier: workspace:*
+        version: link:../../packages/store
 
 packages:
 

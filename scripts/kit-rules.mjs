@@ -4,8 +4,7 @@ const PRODUCT = /^packages\/[^/]+\/(?:src|bin)\//;
 /** The kit itself is exempt, and so are these rules and their test, which quote the forbidden code. */
 const EXEMPT = /^(?:tests\/kit\/|scripts\/kit-rules\.)/;
 /** These folders test the cluster helpers that the product offers to its users. */
-const OF_PRODUCT_CLUSTERS =
-  /\/test\/testing\/|^(?:examples|scripts\/package|tests\/jepsen-lite\/src\/released)\//;
+const OF_PRODUCT_CLUSTERS = /\/test\/testing\/|^(?:examples|scripts\/package|tests\/compatibility)\//;
 
 const TEST_RULES = [
   {

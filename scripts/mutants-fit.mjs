@@ -25,14 +25,13 @@ async function ofRaft() {
 }
 
 async function ofControls() {
-  const jepsen = (path) => load(`tests/jepsen-lite/dist/${path}.js`);
   const named = [
-    ...(await jepsen("run/controls/controls")).BROKEN_BUILDS.map(({ name, run }) => [
+    ...(await load("tests/jepsen-lite/dist/run/controls/controls.js")).BROKEN_BUILDS.map(({ name, run }) => [
       name,
       run.patches ?? [],
     ]),
-    ...Object.entries((await jepsen("harness/patches")).CONTROLS),
-    ...Object.entries((await jepsen("exactly-once/controls")).CONTROLS),
+    ...Object.entries((await load("tests/kit/dist/harness/patches.js")).CONTROLS),
+    ...Object.entries((await load("tests/checks/dist/exactly-once/controls.js")).CONTROLS),
   ];
   const problems = named.flatMap(([says, patches]) =>
     [patches].flat().flatMap(({ url, original }) => {
@@ -60,8 +59,8 @@ export async function patchMisfits(patches) {
 }
 
 async function ofWhole() {
-  const { patchesOf } = await load("tests/jepsen-lite/dist/sim/build.js");
-  const { MUTANTS } = await load("tests/jepsen-lite/dist/sim/patches/mutants/all.js");
+  const { patchesOf } = await load("tests/sim/dist/build.js");
+  const { MUTANTS } = await load("tests/sim/dist/patches/mutants/all.js");
   const ofPlainBuild = await patchMisfits(patchesOf(null));
   const problems = [...ofPlainBuild];
   for (const mutant of MUTANTS) {

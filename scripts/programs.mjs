@@ -2,7 +2,7 @@
 // A row is [rough minutes on two idle cores, what it shows, the program]. The program is the path of a compiled file, or a
 // function that takes the arguments and resolves with an exit code.
 
-const jepsen = (path) => `tests/jepsen-lite/dist/${path}.js`;
+const check = (path) => `tests/checks/dist/${path}.js`;
 const bench = (path) => `bench/dist/${path}.js`;
 const mutantsOf = (name) => async (args) => (await import("./mutants.mjs")).mutants(name, args);
 
@@ -18,31 +18,31 @@ function installing(path, name) {
 // prettier-ignore
 export const PROGRAMS = {
   check: {
-    crash: [2, "no acknowledged put is lost when the leader or all nodes are killed", jepsen("crash/main")],
-    damage: [5, "a flipped bit on disk is never served, and a damaged store heals", jepsen("damage/main")],
-    "sync-order": [1, "a majority syncs its log before a put is acknowledged (needs strace)", jepsen("sync-order/main")],
-    "group-commit": [2, "64 clients cost the leader less than one sync per five puts (needs strace)", jepsen("group-commit/main")],
-    "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", jepsen("exactly-once/main")],
-    appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", jepsen("appender/main")],
-    watches: [1, "10,000 watches deliver every change once and in order across failovers", jepsen("watches/main")],
-    members: [1, "no request fails while the cluster grows and shrinks", jepsen("members/members-main")],
-    rolling: [1, "no request fails during a rolling restart", jepsen("members/rolling-main")],
-    embed: [3, "a service with embedded nodes survives faults, and leaves no process behind", jepsen("embed/main")],
-    adapters: [2, "rate limits, sessions, schedules and Keyv work under the real libraries", jepsen("adapters/main")],
-    snapshot: [10, "a follower catches up from a snapshot without slowing the others", jepsen("snapshot/main")],
-    memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", jepsen("memory/main")],
-    steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", jepsen("memory/steady-main")],
-    users: [6, "revocation takes effect, no secret leaks, and logins cost little", jepsen("users/main")],
-    hostile: [7, "misbehaving clients do not harm a well-behaved one", jepsen("hostile/main")],
-    http2: [4, "the HTTP/2 server passes h2spec and survives damaged frames", jepsen("hostile/http2/main")],
-    etcd: [1, "raftkv answers random requests as etcd does (needs etcd)", jepsen("etcd/main")],
-    etcdctl: [2, "etcdctl prints the same for raftkv as for etcd (needs both programs)", jepsen("etcd/etcdctl-main")],
-    "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", jepsen("etcd-clients/main")],
-    "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", jepsen("etcd-clients/many-watches-main")],
-    kubernetes: [3, "a real kube-apiserver works on raftkv, and so do the manifests (needs kube-apiserver, root)", bench("kubernetes/main")],
-    "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", jepsen("durable-streams/main")],
+    crash: [2, "no acknowledged put is lost when the leader or all nodes are killed", check("crash/main")],
+    damage: [5, "a flipped bit on disk is never served, and a damaged store heals", check("damage/main")],
+    "sync-order": [1, "a majority syncs its log before a put is acknowledged (needs strace)", check("sync-order/main")],
+    "group-commit": [2, "64 clients cost the leader less than one sync per five puts (needs strace)", check("group-commit/main")],
+    "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", check("exactly-once/main")],
+    appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", check("appender/main")],
+    watches: [1, "10,000 watches deliver every change once and in order across failovers", check("watches/main")],
+    members: [1, "no request fails while the cluster grows and shrinks", check("members/members-main")],
+    rolling: [1, "no request fails during a rolling restart", check("members/rolling-main")],
+    embed: [3, "a service with embedded nodes survives faults, and leaves no process behind", check("embed/main")],
+    adapters: [2, "rate limits, sessions, schedules and Keyv work under the real libraries", check("adapters/main")],
+    snapshot: [10, "a follower catches up from a snapshot without slowing the others", check("snapshot/main")],
+    memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", check("memory/main")],
+    steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", check("memory/steady-main")],
+    users: [6, "revocation takes effect, no secret leaks, and logins cost little", check("users/main")],
+    hostile: [7, "misbehaving clients do not harm a well-behaved one", check("hostile/main")],
+    http2: [4, "the HTTP/2 server passes h2spec and survives damaged frames", check("hostile/http2/main")],
+    etcd: [1, "raftkv answers random requests as etcd does (needs etcd)", check("etcd/main")],
+    etcdctl: [2, "etcdctl prints the same for raftkv as for etcd (needs both programs)", check("etcd/etcdctl-main")],
+    "etcd-clients": [3, "five etcd clients behave the same with raftkv as with etcd", check("etcd-clients/main")],
+    "etcd-watches": [10, "memory and lag of 10,000 watches and 1,000 leases, beside etcd", check("etcd-clients/many-watches-main")],
+    kubernetes: [3, "a real kube-apiserver works on raftkv, and so do the manifests (needs kube-apiserver, root)", check("kubernetes/main")],
+    "durable-streams": [5, "streams over HTTP pass the protocol's suite, and outlive kills, deployments and reloads", check("durable-streams/main")],
     histories: [3, "the state machine and the store agree with a model on random histories", "packages/fsm/dist-test/histories/main.js"],
-    controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", jepsen("run/controls/main")],
+    controls: [15, "jepsen-lite notices nodes and clients that are broken on purpose", "tests/jepsen-lite/dist/run/controls/main.js"],
     readme: [3, "the commands in the README, Getting started and contrib/ work as printed", installing("./readme/check.mjs", "checkReadme")],
     packages: [10, "raftkv installs and runs with npm, pnpm and yarn, and from git", installing("./package/check.mjs", "checkPackages")],
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
@@ -55,7 +55,7 @@ export const PROGRAMS = {
     etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
     client: [2, "the client library", mutantsOf("client")],
     cli: [3, "embedNode", mutantsOf("cli")],
-    whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", jepsen("sim/mutants-main")],
+    whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", "tests/sim/dist/mutants-main.js"],
   },
   bench: {
     compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],

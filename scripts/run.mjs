@@ -23,14 +23,14 @@ const TASKS = {
   demo: Object.assign((args) => compiled("packages/cli/dist/demo.js", args), { productOnly: true }),
   sim: (args) =>
     compiled(
-      args.includes("--whole") ? "tests/jepsen-lite/dist/sim/main.js" : "packages/raft/dist-test/sim/main.js",
+      args.includes("--whole") ? "tests/sim/dist/main.js" : "packages/raft/dist-test/sim/main.js",
       args,
     ),
   jepsen: "tests/jepsen-lite/dist/jepsen.js",
   "power-loss": (args) =>
     args[0] === "disk"
-      ? compiled("tests/jepsen-lite/dist/power-loss/disk-main.js", args.slice(1))
-      : compiled("tests/jepsen-lite/dist/power-loss/main.js", args),
+      ? compiled("tests/power-loss/dist/disk-main.js", args.slice(1))
+      : compiled("tests/power-loss/dist/main.js", args),
   test: async (args) => (await import("./test.mjs")).test(args),
   "test:tools": async (args) => (await import("./test.mjs")).testTools(args),
   lint: async () => (await import("./lint.mjs")).lint(),

@@ -6,7 +6,7 @@ import { workerThreads } from "../tests/kit/dist/sim/modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "../tests/kit/dist/sim/modules/seams.js";
 
 const SIMULATED =
-  /^(?:packages\/(?:raft|store|fsm|protocol|client|node|etcd)\/src|tests\/jepsen-lite\/src\/(?:sim\/inside|run\/workloads))\/.*(?<!\.d|\.test)\.ts$|^tests\/jepsen-lite\/src\/run\/load\.ts$/;
+  /^(?:packages\/(?:raft|store|fsm|protocol|client|node|etcd)\/src|tests\/sim\/src\/inside|tests\/jepsen-lite\/src\/run\/workloads)\/.*(?<!\.d|\.test)\.ts$|^tests\/jepsen-lite\/src\/run\/load\.ts$/;
 
 /** The simulator never calls the code in these files and folders. The paths are below `packages`. */
 export const NOT_SIMULATED = [

@@ -153,7 +153,7 @@ describe("the style check", () => {
       ["packages/raft/src/core/a.ts", `// One vote a term (R5, ${raft}).`, raft],
       ["packages/store/test/deep/a.test.ts", `it("returns to D (${store})", () => {});`, store],
       ["packages/raft/test/core/scripts/a.txt", `# R1-${raft}`, raft],
-      ["tests/jepsen-lite/src/shim.c", `/* ${log}: synced first */`, log],
+      ["tests/power-loss/src/shim.c", `/* ${log}: synced first */`, log],
       ["docs/decisions/0009-a.md", `| a | \`${machine}\` |`, machine],
       ["README.md", `See ${client}.`, client],
       ["packages/etcd/src/a.ts", `// See ${etcd}.`, etcd],

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory } from "@raftkv/kit";
-import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "../../harness/patches.js";
-import type { Patch } from "../../harness/patches.js";
+import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "@raftkv/kit/harness/patches";
+import type { Patch } from "@raftkv/kit/harness/patches";
 import { BROKEN_BUILDS } from "./controls.js";
 
 describe("what is broken on purpose", () => {

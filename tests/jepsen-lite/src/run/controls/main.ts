@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { patchedEnv } from "../../harness/patches.js";
+import { patchedEnv } from "@raftkv/kit/harness/patches";
 import type { RunVerdict } from "../verdict/verdict.js";
 import { BROKEN_BUILDS } from "./controls.js";
 import type { BrokenBuild, JepsenRun, PowerLossRun } from "./controls.js";
 
 const JEPSEN = fileURLToPath(new URL("../../jepsen.js", import.meta.url));
-const POWER_LOSS = fileURLToPath(new URL("../../power-loss/main.js", import.meta.url));
+const POWER_LOSS = fileURLToPath(import.meta.resolve("@raftkv/power-loss/main"));
 
 const OPTIONS = {
   only: option.oneOf(

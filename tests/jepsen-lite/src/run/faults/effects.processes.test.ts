@@ -1,6 +1,6 @@
 import { assert } from "chai";
 import { rmSync } from "node:fs";
-import { LIGHT_NODES } from "../../harness/light-nodes.js";
+import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { Random, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { Testbed } from "../testbed/testbed.js";
 import { describeEffects, effectsOf, untested } from "./effects.js";

@@ -2,8 +2,8 @@ import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { httpGet, until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
-import { flipBit } from "../../damage/structures.js";
-import type { Structure } from "../../damage/structures.js";
+import { flipBit } from "@raftkv/kit/harness/structures";
+import type { Structure } from "@raftkv/kit/harness/structures";
 import { follower, leaderOrAny, untilOver } from "./nemesis.js";
 import type { Fault, Nemesis, Scene } from "./nemesis.js";
 

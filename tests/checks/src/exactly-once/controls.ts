@@ -1,0 +1,21 @@
+import type { Patch } from "@raftkv/kit/harness/patches";
+
+const SESSIONS = new URL("state/sessions.js", import.meta.resolve("@raftkv/fsm")).href;
+
+/** Deliberate bugs that the scenarios must detect. */
+export const CONTROLS = {
+  /** A retried write is applied again. */
+  "no-dedup": {
+    url: SESSIONS,
+    original: "const first = results.get(number);",
+    replacement: "const first = null;",
+  },
+  /** A session is restored from a checkpoint or snapshot without its cached results. */
+  "no-results": {
+    url: SESSIONS,
+    original: "this.#span += session.results.span;\n            this.#add(session);",
+    replacement: "session.results = new KeptResults(); this.#add(session);",
+  },
+} as const satisfies Readonly<Record<string, Patch>>;
+
+export type Control = keyof typeof CONTROLS;

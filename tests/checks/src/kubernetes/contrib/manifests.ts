@@ -1,0 +1,126 @@
+// Reads the files in contrib/. The types list only the fields that the check uses.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { parse, parseAllDocuments } from "yaml";
+
+export const ROOT = fileURLToPath(new URL("../../../../..", import.meta.url));
+
+export type Labels = Readonly<Record<string, string>>;
+
+export interface Probe {
+  readonly httpGet: { readonly path: string; readonly port: string };
+  readonly periodSeconds: number;
+  readonly timeoutSeconds: number;
+  readonly failureThreshold: number;
+}
+
+export interface ContainerSpec {
+  readonly command?: readonly string[];
+  readonly args?: readonly string[];
+  readonly env: readonly {
+    readonly name: string;
+    readonly value?: string;
+    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  }[];
+  readonly envFrom?: readonly { readonly configMapRef: { readonly name: string } }[];
+  readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
+  readonly volumeMounts: readonly {
+    readonly name: string;
+    readonly mountPath: string;
+    readonly readOnly?: boolean;
+  }[];
+  readonly startupProbe?: Probe;
+  readonly livenessProbe?: Probe;
+  readonly readinessProbe?: Probe;
+}
+
+export interface PodTemplate {
+  readonly metadata: { readonly labels: Labels };
+  readonly spec: {
+    readonly containers: readonly [ContainerSpec];
+    readonly securityContext: {
+      readonly runAsUser: number;
+      readonly runAsGroup: number;
+      readonly fsGroup: number;
+    };
+    readonly terminationGracePeriodSeconds?: number;
+    readonly volumes: readonly {
+      readonly name: string;
+      readonly secret?: { readonly secretName: string; readonly defaultMode: number };
+      readonly persistentVolumeClaim?: { readonly claimName: string };
+    }[];
+  };
+}
+
+interface Specs {
+  readonly StatefulSet: {
+    readonly serviceName: string;
+    readonly replicas: number;
+    readonly podManagementPolicy: string;
+    readonly template: PodTemplate;
+    readonly volumeClaimTemplates: readonly { readonly metadata: { readonly name: string } }[];
+  };
+  readonly Service: {
+    readonly clusterIP?: string;
+    readonly publishNotReadyAddresses?: boolean;
+    readonly selector: Labels;
+    readonly ports: readonly [{ readonly port: number; readonly targetPort: string }];
+  };
+  readonly CronJob: { readonly jobTemplate: { readonly spec: Specs["Job"] } };
+  readonly Job: { readonly template: PodTemplate };
+}
+
+export interface Manifest<Spec = unknown> {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly spec: Spec;
+}
+
+export function contribText(path: string): string {
+  return readFileSync(join(ROOT, "contrib", path), "utf8");
+}
+
+const KUSTOMIZATION = parse(contribText("kubernetes/kustomization.yaml")) as {
+  readonly namespace: string;
+  readonly resources: readonly string[];
+};
+
+export const NAMESPACE = KUSTOMIZATION.namespace;
+
+export const MANIFESTS = KUSTOMIZATION.resources.flatMap((file) =>
+  parseAllDocuments(contribText(`kubernetes/${file}`)).map((document) => {
+    if (document.errors[0] !== undefined) throw document.errors[0];
+    return document.toJS() as Manifest;
+  }),
+);
+
+export function manifestOf<Kind extends keyof Specs>(kind: Kind, name: string): Manifest<Specs[Kind]> {
+  const found = MANIFESTS.find((one) => one.kind === kind && one.metadata.name === name);
+  if (found === undefined) throw new Error(`the kustomization has no ${kind} named ${name}`);
+  return found as Manifest<Specs[Kind]>;
+}
+
+/** Fills in restore.yaml as the manual's `sed` does. */
+export function restoreJob(member: string, snapshot: string): Manifest<Specs["Job"]> {
+  const text = contribText("kubernetes/restore.yaml")
+    .replaceAll("@IMAGE@", "raftkv")
+    .replaceAll("@MEMBER@", member)
+    .replaceAll("@SNAPSHOT@", snapshot);
+  return parse(text) as Manifest<Specs["Job"]>;
+}
+
+/** Returns the template of a member's pod, with the volumes that the StatefulSet controller adds. */
+export function memberTemplate(pod: string): PodTemplate {
+  const { template, volumeClaimTemplates } = manifestOf("StatefulSet", "raftkv").spec;
+  const claimed = volumeClaimTemplates.map(({ metadata: { name } }) => ({
+    name,
+    persistentVolumeClaim: { claimName: `${name}-${pod}` },
+  }));
+  return { ...template, spec: { ...template.spec, volumes: [...template.spec.volumes, ...claimed] } };
+}
+
+export function backupTemplate(): PodTemplate {
+  return manifestOf("CronJob", "raftkv-backup").spec.jobTemplate.spec.template;
+}

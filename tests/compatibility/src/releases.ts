@@ -1,0 +1,40 @@
+import { join } from "node:path";
+import { ROOT } from "./build.js";
+
+/** A released version. Programs written for it and data stored by it must work with every later build. */
+export interface Release {
+  readonly version: string;
+  readonly commit: string;
+  readonly storeFormat: number;
+  readonly logFormat: number;
+  readonly queueLayout: string | null;
+}
+
+export const RELEASES = [
+  {
+    version: "0.1.0",
+    commit: "dab73c152fac481edba1999229fc9a18a09eacb3",
+    storeFormat: 5,
+    logFormat: 5,
+    queueLayout: null,
+  },
+  {
+    version: "0.2.0",
+    commit: "086166fae74676fc2550d25c087e4d4278ba93e0",
+    storeFormat: 6,
+    logFormat: 6,
+    queueLayout: null,
+  },
+  {
+    version: "0.3.0",
+    commit: "dd53caef4eda8fd0ad4a8037df450d00ba64af79",
+    storeFormat: 6,
+    logFormat: 7,
+    queueLayout: "v1",
+  },
+] as const satisfies readonly Release[];
+
+/** Returns the path of a release's fixture file. The path is in `src`, because the build copies no data files. */
+export function carried({ version }: Release, file: string): string {
+  return join(ROOT, "tests", "compatibility", "carried", version, file);
+}

@@ -1,0 +1,68 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
+import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
+import { compileShim } from "./compile.js";
+import type { Control } from "@raftkv/kit/harness/patches";
+import { run } from "./run.js";
+import type { Mode, RoundReport } from "./run.js";
+
+/** `npm run power-loss` runs more rounds. */
+const ROUNDS = 1;
+const SMALL_ROUND = { loadMs: 500, writes: 400 };
+/** This is only an upper limit. Most rounds expose a control's bug, and the run stops at the first that does. */
+const CONTROL_ROUNDS = 20;
+
+describe("three node processes that lose power together (S1, S3, W3, W11)", () => {
+  let dir: string;
+  let shim: string;
+
+  before(function () {
+    dir = temporaryDirectory({ disk: true });
+    shim = join(dir, "power-loss.so");
+    const missing = compileShim(shim);
+    if (missing === null) return;
+    process.stderr.write(`skipped: ${missing}\n`);
+    this.skip();
+  });
+  after(() => rmSync(dir, { recursive: true, force: true }));
+
+  async function reports(rounds: number, mode: Mode, control: Control | null): Promise<RoundReport[]> {
+    const seed = drawnSeed();
+    const all: RoundReport[] = [];
+    await run({
+      rounds,
+      seed,
+      mode,
+      control,
+      ordered: true,
+      dir: join(dir, `${mode}-${control}`),
+      shim,
+      size: SMALL_ROUND,
+      env: LIGHT_NODES,
+      onRound: (one) => {
+        all.push(one);
+        return one.wrong.length === 0;
+      },
+    });
+    return all;
+  }
+
+  for (const mode of ["nosync", "sync"] as const) {
+    it(`lose nothing that was acknowledged, and are equal to a replay of the whole log: ${mode}`, async () => {
+      const all = await reports(ROUNDS, mode, null);
+      const replay = `npm run power-loss -- --rounds 20 --seed ${all[0]?.seed} --mode ${mode}`;
+      expect(
+        all.flatMap(({ wrong }) => wrong),
+        replay,
+      ).to.deep.equal([]);
+      expect(all).to.have.length(ROUNDS);
+    });
+  }
+
+  it("a log that is not synced is noticed (--control no-fsync)", async () => {
+    const all = await reports(CONTROL_ROUNDS, "nosync", "no-fsync");
+    expect(all.flatMap(({ wrong }) => wrong)).not.to.have.length(0);
+  });
+});

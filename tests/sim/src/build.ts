@@ -1,0 +1,45 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import * as kit from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+import * as model from "@raftkv/kit/model";
+import * as sim from "@raftkv/kit/sim";
+import type { Bundle, Line, Patch } from "@raftkv/kit/sim";
+import type * as Guest from "./inside/run.js";
+import type { Outcome, Overrides } from "./outcome.js";
+import { LAG_PATCHES } from "./patches/lags.js";
+import { MARK_PATCHES } from "./patches/marks/all.js";
+import { PROBE_PATCHES } from "./patches/probes.js";
+import { THRESHOLD_PATCHES } from "./patches/thresholds.js";
+
+const GUEST = "tests/sim/src/inside/run.ts";
+
+export type RunSeed = (seed: number, overrides: Overrides, onLine?: (line: Line) => void) => Promise<Outcome>;
+
+export function patchesOf(mutant: Mutant | null): Patch[] {
+  const own = mutant === null ? MARK_PATCHES : withBug({ ...mutant, file: `packages/${mutant.file}` });
+  return [...own, ...PROBE_PATCHES, ...THRESHOLD_PATCHES, ...LAG_PATCHES];
+}
+
+/** Bundles the product with the workloads and faults. */
+export function build(mutant: Mutant | null): Promise<Bundle> {
+  return sim.bundle({ guest: GUEST, patches: patchesOf(mutant) });
+}
+
+/** Ambushes need the marks, so a mutant's build lacks only the marks that would change the text that the bug quotes. */
+function withBug(bug: Patch): Patch[] {
+  const code = readFileSync(join(sim.ROOT, bug.file), "utf8");
+  const marked = ({ original, replacement }: Patch): string => code.replace(original, () => replacement);
+  const fits = (mark: Patch): boolean => mark.file !== bug.file || sim.misfitOf(bug, marked(mark)) === null;
+  return [...MARK_PATCHES.filter(fits), bug];
+}
+
+export function load(bundle: Bundle): RunSeed {
+  const product = sim.loadProduct<typeof Guest>(bundle, {
+    "@raftkv/kit": kit,
+    "@raftkv/kit/model": model,
+    "@raftkv/kit/sim": sim,
+  });
+  return (seed, overrides, onLine = () => undefined) =>
+    product.guest.runSeed(product, seed, overrides, onLine);
+}

@@ -1,0 +1,42 @@
+import { WORKLOADS as REAL } from "@raftkv/jepsen-lite/run/workloads/all";
+import { appender } from "@raftkv/jepsen-lite/run/workloads/appender";
+import { etcdModel } from "./etcd/etcd-model.js";
+import { reads } from "./reads/reads.js";
+import { keeper } from "./keeper.js";
+import { users } from "./users/users.js";
+import { consumer } from "./state/consumer.js";
+import { history } from "./state/history.js";
+import { mirror } from "./state/mirror.js";
+import { retention } from "./state/retention.js";
+import type { Workload } from "./workload.js";
+
+/** These workloads of jepsen-lite test retries, so they are given faults that cause retries. */
+const TUNING: Readonly<Record<string, Partial<Workload>>> = {
+  counter: { faults: ["lost-replies"] },
+  queue: { faults: ["lost-replies", "client-link"] },
+  // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.
+  appender: {
+    faults: ["disk-full", "partition", "lost-replies"],
+    start: (stage) => appender.start({ ...stage, pauseMs: stage.pauseMs / 4 }),
+  },
+};
+
+/** A heavy workload needs more data than a short run has. */
+export const WORKLOADS: readonly Workload[] = [
+  ...REAL.filter(({ isHeavy }) => isHeavy !== true).map((real) => ({ ...real, ...TUNING[real.name] })),
+  etcdModel,
+  reads,
+  users,
+  keeper,
+  consumer,
+  history,
+  retention,
+  mirror,
+];
+
+/** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */
+export function compatible(drawn: readonly Workload[]): readonly Workload[] {
+  if (!drawn.includes(users)) return drawn;
+  const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");
+  return [users, ...drawn.filter(({ name }) => withLogin.includes(name))];
+}
