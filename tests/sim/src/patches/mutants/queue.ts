@@ -27,7 +27,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/lease.ts", [
-      "!hasReadReplies && this[RENEWALS].isUnanswered",
+      "!hasReadReplies && this[RENEWALS].mayHaveSaved(this.#untilMs, this.#marginMs)",
       "false",
     ]),
     mutant("C15", "handlers that block after their reads add up", at("job-run"), [
