@@ -77,6 +77,7 @@ export class LeaseKeeper {
 
   forget(lease: Lease): void {
     this.#leases.delete(lease);
+    if (this.#leases.size === 0) this.#dispatcher.resumptions.keepUp = null;
   }
 
   renew(lease: Lease): void {
@@ -107,6 +108,7 @@ export class LeaseKeeper {
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ?? null);
     this.#leases.add(lease);
+    this.#dispatcher.resumptions.keepUp ??= () => this.keepUp();
     return lease;
   }
 
@@ -152,6 +154,6 @@ export class LeaseKeeper {
       return;
     }
     const message = `the cluster does not know lease ${lease.id} any more, or the user may not write all its keys`;
-    lease.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: lease.id }));
+    lease.expired(message);
   }
 }

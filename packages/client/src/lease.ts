@@ -38,6 +38,8 @@ export interface Granted {
 const MARGIN_PERCENT = 10;
 /** A renewal is sent after a third of the TTL. A larger margin would leave too little time for its reply. */
 const MARGIN_PERCENT_MAX = 50;
+/** A timer that is late by more than this share of the TTL has had a part in the loss of the lease. */
+const BLOCKED_SHARE = 0.1;
 
 export function toMarginPercent(value: number | undefined): number {
   if (value === undefined) return MARGIN_PERCENT;
@@ -122,6 +124,14 @@ export class Lease {
     if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
   }
 
+  /** @internal Loses the lease, and names a blocked event loop if that is the likely cause. */
+  expired(message: string): void {
+    const { lateMs } = this[RENEWALS];
+    const blocked = `; the event loop was blocked for at least ${Math.floor(lateMs)} ms: block it for less than half of ttlSeconds, or raise ttlSeconds`;
+    const hint = lateMs > this.ttlMs * BLOCKED_SHARE ? blocked : "";
+    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + hint, { lease: this.id }));
+  }
+
   /** @internal */
   lose(reason: RaftKvError): void {
     if (!this.#isKept) return;
@@ -157,11 +167,14 @@ export class Lease {
       this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
       return;
     }
+    const [renewals, untilMs] = [this[RENEWALS], this.#untilMs];
+    renewals.lateMs = Math.max(renewals.lateMs, -this.#untilLostMs);
     // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
-    if (!hasReadReplies && this[RENEWALS].mayHaveSaved(this.#untilMs, this.#marginMs))
-      return void setImmediate(() => this.#expire(true));
+    // If one was, the program may have blocked again since, and the reply to a later renewal gets the same chance.
+    if (!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs))
+      return void setImmediate(() => this.#expire(this.#untilMs === untilMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
-    this.lose(new RaftKvError("LEASE_NOT_FOUND", message, { lease: this.id }));
+    this.expired(message);
   }
 
   #clear(): void {

@@ -167,7 +167,6 @@ export class JobRun {
       isTimedFromConflict: true,
       signal,
       commit: (tx) => this.#finish(tx),
-      afterRead: () => renewals.pace(),
     });
   }
 

@@ -60,7 +60,6 @@ const RENEWALS_MAX = 3;
 export class Attempt implements Stm {
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
-  readonly #afterRead: (() => Promise<void>) | undefined;
   /**
    * The snapshot is the revision at which all keys are read, and the first read sets it. If that revision is compacted,
    * the snapshot advances to the current revision, provided that every key read so far is unchanged.
@@ -79,9 +78,8 @@ export class Attempt implements Stm {
   #failure: Error | null = null;
   #isOver = false;
 
-  constructor(client: RecipeClient, options: () => RequestOptions, afterRead?: () => Promise<void>) {
+  constructor(client: RecipeClient, options: () => RequestOptions) {
     this.#client = client;
-    this.#afterRead = afterRead;
     this.#options = options;
   }
 
@@ -133,7 +131,6 @@ export class Attempt implements Stm {
     if (written === undefined || dependsOnKey(written.op)) {
       const known = this.#reads.get(name);
       kv = known === undefined ? await this.#read(name) : known;
-      if (known === undefined && this.#afterRead !== undefined) await this.#afterRead();
     }
     if (written !== undefined) kv = entryAfter(written.op, kv);
     return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);

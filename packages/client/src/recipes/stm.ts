@@ -56,8 +56,6 @@ interface TransactOptions {
   readonly isTimedFromConflict?: boolean;
   /** Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. */
   readonly commit?: (attempt: Attempt) => Promise<boolean>;
-  /** The body gets the result of a read only when this has resolved. */
-  readonly afterRead?: () => Promise<void>;
 }
 
 /** A TIMEOUT that was caused by conflicts with other writers, not by an outage. */
@@ -87,7 +85,6 @@ class RetryLoop {
   readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
   readonly #ownCommit: TransactOptions["commit"];
-  readonly #afterRead: TransactOptions["afterRead"];
   readonly #isTimedFromConflict: boolean;
   #endMs: number;
   #turn: Turn | null = null;
@@ -103,7 +100,6 @@ class RetryLoop {
     this.#requestMsMin = requestMsMin;
     this.#signal = signal;
     this.#ownCommit = commit;
-    this.#afterRead = options.afterRead;
     this.#isTimedFromConflict = isTimedFromConflict;
     this.#endMs = performance.now() + timeoutMs;
   }
@@ -115,7 +111,7 @@ class RetryLoop {
       for (;;) {
         this.#signal?.throwIfAborted();
         const startedMs = performance.now();
-        const attempt = new Attempt(client, () => this.#requestOptions(readMsMin), this.#afterRead);
+        const attempt = new Attempt(client, () => this.#requestOptions(readMsMin));
         const done = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
           this.#inviteBehind(null);
           throw error;

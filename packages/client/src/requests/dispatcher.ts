@@ -1,4 +1,4 @@
-import { ProtocolError, RaftKvError } from "@raftkv/protocol";
+import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ErrorReply, Reply } from "@raftkv/protocol";
 import type { Logins } from "../auth/logins.js";
 import type { Call } from "../calls/call.js";
@@ -9,12 +9,16 @@ import type { LeaderFinder } from "../transport/leader-finder.js";
 import type { Settings } from "../options/options.js";
 import { closedError, expired, unknownOutcome } from "./outcome.js";
 import { PendingRequest, isRefusal, refusalError } from "./pending-request.js";
+import { Resumptions } from "./resumptions.js";
 import { afterLoginMs, afterRefusal } from "./retry.js";
 import { SendQueue } from "./send-queue.js";
 import { SessionKeeper, leaveSession } from "./session.js";
 import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "./when-aborted.js";
+
+/** The client itself acts on these replies, and must have done so before its next timer or frame. */
+const OWN_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionOpen, Op.sessionKeepAlive, Op.watch]);
 
 class Delay extends Timed {
   readonly request: PendingRequest;
@@ -26,6 +30,7 @@ class Delay extends Timed {
 
 /** Manages the life of each request: queues it, matches its reply, retries it if safe, and settles it exactly once. */
 export class Dispatcher implements SessionTransport {
+  readonly resumptions = new Resumptions();
   readonly #finder: LeaderFinder;
   readonly #settings: Settings;
   readonly #sessions: SessionKeeper;
@@ -125,7 +130,7 @@ export class Dispatcher implements SessionTransport {
       connection.refusals = 0;
       request.session?.heard(request);
       this.#end(request, null);
-      request.resolve(result);
+      this.#settle(request, request.resolve, result);
     }
   }
 
@@ -290,7 +295,12 @@ export class Dispatcher implements SessionTransport {
     if (request.ended) return;
     request.connection?.inFlight.delete(request.id);
     this.#end(request, error);
-    request.reject(error);
+    this.#settle(request, request.reject, error);
+  }
+
+  #settle({ call }: PendingRequest, settle: (outcome: unknown) => void, outcome: unknown): void {
+    if (this.resumptions.isNeeded && !OWN_OPS.has(call.op)) this.resumptions.add(() => settle(outcome));
+    else settle(outcome);
   }
 
   /** @param failure null if the request succeeded. */

@@ -7,6 +7,8 @@ export const RENEWALS = Symbol("renewals");
 export class Renewals {
   /** The `performance.now()` time at which the next renewal is due. */
   dueAtMs = 0;
+  /** The longest delay of a timer of the lease since its renewals last were all answered. */
+  lateMs = 0;
   /** Sends all due renewals of the client. It belongs before and after code that may block the event loop. */
   readonly keepUp: () => void;
   readonly #ttlMs: number;
@@ -28,10 +30,11 @@ export class Renewals {
     return (this.#unanswered.at(-1) ?? -Infinity) + this.#ttlMs - performance.now();
   }
 
-  /** Whether an unanswered renewal was sent in time, before `untilMs`, and would still hold for `marginMs`. */
+  /** Whether the unanswered renewals continue a lease that ends at `untilMs` without a gap, and for `marginMs` more. */
   mayHaveSaved(untilMs: number, marginMs: number): boolean {
-    const endMs = performance.now() + marginMs;
-    return this.#unanswered.some((sentAt) => sentAt < untilMs && sentAt + this.#ttlMs > endMs);
+    let endMs = untilMs;
+    for (const sentAt of this.#unanswered) if (sentAt < endMs) endMs = Math.max(endMs, sentAt + this.#ttlMs);
+    return endMs > performance.now() + marginMs;
   }
 
   /** Resolves in a callback of its own, right after `keepUp`, so that the times of blocking callers do not add up. */
@@ -45,6 +48,7 @@ export class Renewals {
   }
 
   sent(sentAt: number): void {
+    if (!this.isUnanswered) this.lateMs = Math.max(this.lateMs, sentAt - this.dueAtMs);
     this.#unanswered.push(sentAt);
     this.dueAtMs = sentAt + this.#ttlMs / 3;
   }
@@ -52,6 +56,7 @@ export class Renewals {
   ended(isRenewed: boolean): void {
     this.#unanswered.shift();
     if (!isRenewed) return;
+    if (!this.isUnanswered) this.lateMs = 0;
     this.#onRenewed?.();
     this.#onRenewed = null;
   }

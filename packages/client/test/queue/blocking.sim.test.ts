@@ -1,3 +1,4 @@
+import { put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -6,6 +7,12 @@ import { expect } from "chai";
 
 const PATIENT = { limitMs: 1_000_000, everyMs: 500 };
 const JOBS = 24;
+const CALLS: ((client: Client) => Promise<unknown>)[] = [
+  (client) => client.get("config"),
+  (client) => client.put("seen", ""),
+  (client) => client.txn().then(put("seen", "")).commit(),
+  (client) => client.put("seen", "", { lease: 999_999 }).catch(() => {}),
+];
 
 interface Scene {
   readonly client: Client;
@@ -33,22 +40,33 @@ describe("code that blocks the event loop for longer than a lease's TTL", () => 
       cluster.driver.nowMs += 2_500;
       await pause(1);
       expect(lock.signal.aborted).to.equal(true);
+      expect(String(lock.signal.reason)).to.match(/event loop was blocked.*ttlSeconds/);
+    }));
+
+  it("is not blamed for a lease that an outage has ended", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const lock = await (await cluster.connect()).lock("lock", { ttlSeconds: 2 });
+      await cluster.kill("n1");
+      await until("the lock is lost", () => lock.signal.aborted, PATIENT);
+      expect(String(lock.signal.reason)).to.match(/not kept alive within its 2000 ms$/);
     }));
 });
 
 describe("code that blocks the event loop for less than half of a lease's TTL keeps the lease", () => {
-  for (const moment of ["at once", "after a read", "after a timer"])
+  for (const moment of ["at once", "after a read", "after the client's own call", "after a timer"])
     it(
       `runs each job once if its handler blocks ${moment} (C15)`,
       blocking(async ({ block, client, random }) => {
         const [jobs, ttlSeconds] = [client.queue("jobs"), random.pick([2, 4])];
         await Promise.all(Array.from({ length: JOBS }, (_, at) => jobs.add(at)));
         const [runs, codes] = [[] as unknown[], [] as unknown[]];
+        const call = random.pick(CALLS);
         const workers = Array.from({ length: random.pick([1, 1, 3]) }, () =>
           jobs.work(
             async ({ data }, tx) => {
               runs.push(data);
               if (moment === "after a read") await tx.get("read");
+              if (moment === "after the client's own call") await call(client);
               if (moment === "after a timer") await pause(10);
               block(ttlSeconds);
               tx.put(`done/${Number(data)}`, "");
@@ -78,6 +96,22 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
       }
       expect([lock.signal.aborted, leadership.signal.aborted]).to.deep.equal([false, false]);
       expect((await client.getRange({ prefix: "" })).entries).to.have.length(2);
+    }),
+  );
+
+  it(
+    "keeps a lock while the callers that one frame answers block one after another, in the order of their calls",
+    blocking(async ({ block, client }) => {
+      const lock = await client.lock("lock", { ttlSeconds: 2 });
+      const [callers, order] = [Array.from({ length: JOBS }, (_, at) => at), [] as number[]];
+      const call = async (at: number): Promise<void> => {
+        await client.put("seen", "");
+        order.push(at);
+        block(2);
+      };
+      await Promise.all(callers.map(call));
+      await pause(100);
+      expect([lock.signal.aborted, order]).to.deep.equal([false, callers]);
     }),
   );
 

@@ -27,12 +27,12 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/lease.ts", [
-      "!hasReadReplies && this[RENEWALS].mayHaveSaved(this.#untilMs, this.#marginMs)",
+      "!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs)",
       "false",
     ]),
-    mutant("C15", "handlers that block after their reads add up", at("job-run"), [
-      "afterRead: () => renewals.pace(),",
-      "",
+    mutant("C15", "handlers that block after their reads add up", "client/src/requests/dispatcher.ts", [
+      "this.resumptions.isNeeded &&",
+      "false &&",
     ]),
   ),
   ...noticedBy(
