@@ -104,6 +104,13 @@ describe("writes to streams over HTTP", () => {
     expect(await site.text("log")).to.equal("0123");
   });
 
+  it("lets a producer's request wait for the one that it has overtaken", async () => {
+    const site = new Site(node.client);
+    await site.send("PUT", "log", TEXT);
+    const statuses = [1, 0].map((seq) => site.status("POST", "log", producer(0, seq), `${seq}`));
+    expect([await Promise.all(statuses), await site.text("log")]).to.deep.equal([[200, 200], "01"]);
+  });
+
   it("lets a producer repeat a request that has overtaken the first one of its epoch", async () => {
     const [one, other] = [new Site(node.client), new Site(node.client)];
     await one.send("PUT", "log", TEXT);

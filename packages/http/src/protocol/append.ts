@@ -21,6 +21,8 @@ import { readBody, splitMessages } from "./messages.js";
 const PIPELINE_REQUESTS = 5;
 /** A request that is further ahead looks for the start of its epoch again after each of these pauses. */
 const EPOCH_PAUSES_MS = [10, 20, 40, 80, 160, 320, 640, 1_280];
+/** A request that has overtaken another looks for it after each of these pauses, which is cheaper than a 409 and a retry. */
+const GAP_PAUSES_MS = Array.from({ length: 24 }, () => 4);
 /** Each waiting request holds its body, so their number is limited. */
 const WAITING_MAX = 64;
 
@@ -73,7 +75,9 @@ export class Appends {
 
   /** An early request waits outside the line, because the request that it waits for may have to pass through it. */
   async #produce(append: Append, producer: Producer, signal: AbortSignal): Promise<Reply> {
-    for (let pauses = 0; ; pauses += 1) {
+    const [epochPausesMs, gapPausesMs] = [EPOCH_PAUSES_MS.values(), GAP_PAUSES_MS.values()];
+    for (;;) {
+      let pauseMs: number | undefined;
       try {
         return await this.#inTurn(`${append.path}\n${producer.id}`, async () => {
           // During an outage, a producer's abandoned requests must not pile up in front of its retries.
@@ -81,11 +85,14 @@ export class Appends {
           return retryConflicts(() => this.#attempt(append));
         });
       } catch (error) {
-        if (!(error instanceof EarlyRequest) || pauses === EPOCH_PAUSES_MS.length) throw error;
-        if (this.#waiting === WAITING_MAX) throw gap(0, producer.seq);
+        if (error instanceof EarlyRequest) pauseMs = epochPausesMs.next().value;
+        else if (error instanceof HttpError && error.code === "PRODUCER_GAP")
+          pauseMs = gapPausesMs.next().value;
+        if (pauseMs === undefined) throw error;
+        if (this.#waiting === WAITING_MAX) throw error instanceof EarlyRequest ? gap(0, producer.seq) : error;
       }
       this.#waiting += 1;
-      await sleep(EPOCH_PAUSES_MS[pauses]);
+      await sleep(pauseMs);
       this.#waiting -= 1;
     }
   }

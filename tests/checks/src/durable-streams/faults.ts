@@ -36,6 +36,8 @@ export async function followUnderFaults(
       if (isDue) await recovery.then(() => producer.restart());
       const end = Math.min(messages, written + Math.min(BATCH_MESSAGES, Math.ceil(messages / 100)));
       for (; written < end; written += 1) producer.append(String(written));
+      // This sends the batch at once, and not after the guide's `lingerMs`.
+      void producer.flush();
       await sleep(10);
       if (isDue)
         recovery =

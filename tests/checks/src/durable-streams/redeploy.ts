@@ -51,7 +51,8 @@ export async function writeWhileRedeploying(
       if (isDue) await deployment;
       for (const end = Math.ceil((messages * batch) / BATCHES); written < end; written += 1)
         producer.append(String(written));
-      // The producer sends a batch 5 ms after its first message.
+      // This sends the batch at once. With the guide's `lingerMs` alone, requests would seldom overtake each other.
+      void producer.flush();
       await sleep(6);
       if (isDue) deployment = redeploy(deployments++ % copies.length);
       if (batch % FLUSH_BATCHES === 0) await producer.flush();
