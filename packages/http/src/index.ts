@@ -16,7 +16,7 @@ export interface DurableStreams extends AsyncDisposable {
   readonly node: (request: IncomingMessage, response: ServerResponse) => void;
   /** The handler for servers that turn a Request into a Response, such as Hono and Next.js. */
   readonly fetch: (request: Request) => Promise<Response>;
-  /** The plugin for Fastify's `register`. It serves every path below its prefix, and closes the handler with the app. */
+  /** The plugin for Fastify's `register`. Its prefix must equal `basePath`. It closes the handler with the app. */
   readonly fastify: (instance: object) => Promise<void>;
   /** Ends the live reads and stops sweeping. Later requests get 503, except a producer's appends. The client stays open. */
   close(): Promise<void>;
@@ -41,7 +41,7 @@ export function durableStreams<Original = IncomingMessage | Request>(
   return {
     node: (request, response) => void serveNode(handler, request, response),
     fetch: (request) => serveFetch(handler, request),
-    fastify: fastifyPlugin(handler, close),
+    fastify: fastifyPlugin(handler, settings.basePath, close),
     close,
     [Symbol.asyncDispose]: close,
   };

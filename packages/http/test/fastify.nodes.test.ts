@@ -137,6 +137,25 @@ describe("a Fastify service", () => {
     expect(refusal).to.have.property("code", "INVALID_ARGUMENT");
   });
 
+  it("refuses a rate-limit store that is registered twice, which would count each request twice", async () => {
+    const [app, store] = [newApp(), fastifyRateLimitStore(node.client, { prefix: "limits/" })];
+    await app.register(rateLimit, { store });
+    const again = async () => void (await app.register(rateLimit, { store }));
+    expect(await again().catch(String)).to.contain("registered twice");
+  });
+
+  it("refuses streams whose prefix, with those of the plugins around them, is not their basePath", async () => {
+    const start = async (basePath: string, prefix: string): Promise<string> => {
+      const streams = closeWithTest(durableStreams(node.client, { basePath, authorize: () => true }));
+      const app = newApp();
+      void app.register(async (api) => void api.register(streams.fastify, { prefix }), { prefix: "/api" });
+      return app.ready().then(() => "started", String);
+    };
+    expect(await start("/api/streams", "/streams/")).to.equal("started");
+    for (const basePath of ["/", "/streams", "/api/streams/v1"])
+      expect(await start(basePath, "/streams")).to.contain("prefix /api/streams/, but their basePath");
+  });
+
   it("serves streams behind its session and rate limit, keeps its other parsers, and ends live reads when it closes", async () => {
     const app = await withSessions();
     const store = fastifyRateLimitStore(node.client, { prefix: "limits/" });

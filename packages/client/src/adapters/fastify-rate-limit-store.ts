@@ -34,6 +34,7 @@ export function fastifyRateLimitStore(
   options: AdapterOptions,
 ): new (limiter: object) => FastifyStore {
   const prefix = checkArguments("fastifyRateLimitStore", client, options);
+  let isRegistered = false;
 
   return class Store implements FastifyStore {
     readonly #scope: string;
@@ -47,6 +48,12 @@ export function fastifyRateLimitStore(
         const message = `fastifyRateLimitStore() does not support ${name}, because its windows follow the clock`;
         throw new RaftKvError("INVALID_ARGUMENT", message);
       }
+      if (limiter.routeInfo === undefined && isRegistered) {
+        const message =
+          "this store is registered twice, and would count a request twice: give each registration a fastifyRateLimitStore() with its own prefix";
+        throw new RaftKvError("INVALID_ARGUMENT", message);
+      }
+      isRegistered = true;
       this.#scope = scopeOf(limiter);
       // A ban depends on the number of refused requests.
       this.#limit = (limiter.ban ?? -1) < 0 ? limiter.max : null;

@@ -1,9 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { RaftKvError } from "@raftkv/client";
 import type { Responder } from "../exchange.js";
 import { serveNode } from "./node.js";
 
 /** The plugin uses these parts of Fastify. They are declared here, so that the package does not depend on it. */
 interface Instance {
+  readonly prefix: string;
   removeAllContentTypeParsers(): void;
   addContentTypeParser(type: string, parse: () => Promise<void>): void;
   addHook(name: "preClose", hook: () => Promise<void>): void;
@@ -23,10 +25,17 @@ interface FastifyReply {
 
 export function fastifyPlugin(
   responder: Responder,
+  basePath: string,
   close: () => Promise<void>,
 ): (instance: object) => Promise<void> {
   return async function durableStreams(instance) {
     const scope = instance as Instance;
+    // Otherwise the streams would be stored under other paths than `authorize` expects, or could not be reached.
+    const prefix = scope.prefix.replace(/\/?$/, "/");
+    if (prefix !== basePath) {
+      const message = `the streams are registered with the prefix ${prefix}, but their basePath is ${basePath}: make both the same`;
+      throw new RaftKvError("INVALID_ARGUMENT", message);
+    }
     // The handler stores the bytes that were sent. A plugin has its own parsers, so the other routes keep theirs.
     scope.removeAllContentTypeParsers();
     scope.addContentTypeParser("*", async () => {});
