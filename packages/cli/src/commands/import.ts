@@ -47,7 +47,9 @@ async function putAll(
   keyImport: KeyImport,
   progress: ProgressBar,
 ) {
-  let keys = 0;
+  let added = 0;
+  // A job's key under `job` is derived, so an export of a part of a queue may not have had it.
+  const written = (): number => Math.max(0, added - keyImport.leftOutKeys);
   let stream: RecordImport | null = null;
   try {
     for await (const line of reader.entries(input)) {
@@ -57,7 +59,7 @@ async function putAll(
         stream = await keyImport.beginStream(line);
       } else {
         await keyImport.add(line);
-        if (!line.isRepeated) keys += 1;
+        if (!line.isRepeated) added += 1;
         progress.at(reader.count, reader.total);
       }
     }
@@ -68,12 +70,13 @@ async function putAll(
     if (!(error instanceof CliError)) throw error;
     await stream?.flush();
     await keyImport.flush();
+    const keys = written();
     const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
     throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
   }
   await (reader.isEnded ? keyImport.end() : keyImport.flush());
-  if (reader.isEnded) return keys;
-  const message = `the export was cut off, or is empty: ${keys} of ${reader.total} keys were put`;
+  if (reader.isEnded) return written();
+  const message = `the export was cut off, or is empty: ${written()} of ${reader.total} keys were put`;
   throw usageError(message, "BAD_INPUT");
 }
 

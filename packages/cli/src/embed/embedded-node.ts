@@ -103,7 +103,8 @@ class Embedded implements EmbeddedNode {
   /** Asks over HTTP, because the node may be the child of another process. */
   async #whyNotReady(timeoutMs: number): Promise<string | null> {
     const { endpoints, name, tls } = this.#plan;
-    if (!this.#isUp) return `it is ${this.state}`;
+    const { lastEnding } = this.#supervisor;
+    if (!this.#isUp) return `it is ${this.state}${lastEnding === null ? "" : `, because ${lastEnding}`}`;
     if (readOwnNode(this.#plan)?.name !== name) return "its node has not started yet";
     try {
       const answer = await probeVoting(endpoints[0], timeoutMs, tls === null ? null : readTls(tls));

@@ -32,6 +32,8 @@ export class Supervisor {
   state: EmbedState = "starting";
   /** The reason for the state "failed". */
   failure: EmbedError | null = null;
+  /** How the node has last ended, or null. */
+  lastEnding: string | null = null;
   readonly workers: Workers;
   readonly #options: SupervisorOptions;
   #process: NodeProcess | null = null;
@@ -107,6 +109,7 @@ export class Supervisor {
     this.#process = null;
     const fields = { node: plan.name, exitCode: end.code, signal: end.signal };
     const how = `the node has ended (${describeEnding(end)})${end.reason === null ? "" : `: ${end.reason}`}`;
+    this.lastEnding = how;
     if (this.#isClosing) {
       if (end.code !== EXIT.done) log("error", fields, how);
     } else if (FINAL_CODES.has(end.code)) this.#fail(how, end.code, fields);

@@ -27,6 +27,8 @@ interface Skipped {
 }
 
 export class JobImport {
+  /** The number of keys of the jobs that were left out so far. */
+  leftOutKeys = 0;
   readonly #batches: KeyBatches;
   readonly #warn: (text: string) => void;
   /** The queues of which the export has shown a job. */
@@ -99,6 +101,7 @@ export class JobImport {
     const holders = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
     const onSkipped = (): void => {
       skipped.count += 1;
+      this.leftOutKeys += entries.length;
       skipped.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
     };
     return this.#batches.add({ ...ifAbsent(holders.map(bytesOf), entries, further), onSkipped });

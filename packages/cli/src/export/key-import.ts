@@ -26,6 +26,11 @@ export class KeyImport {
     this.#jobs = new JobImport(batches, warn);
   }
 
+  /** The number of added keys that were not written, because their jobs were left out. */
+  get leftOutKeys(): number {
+    return this.#jobs.leftOutKeys;
+  }
+
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
     if (key.includes("/v1/") && (await this.#jobs.add(entry))) return;

@@ -55,7 +55,9 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     await now.add("new", { id: "both" });
     const world = await moved("c/", "d/");
     expect((await run(["import"], world)).err).to.match(/left out 1 job whose id .* "both"/);
-    expect((await run(["import"], world)).err).to.contain("left out 3 jobs");
+    const again = await run(["import", "--json"], world);
+    expect(again.err).to.contain("left out 3 jobs");
+    expect(JSON.parse(String(again.out))).to.include({ keys: 0 });
     expect(await now.counts()).to.deep.equal({ waiting: 1, delayed: 1, active: 0, dead: 1 });
     expect([await now.remove("both"), await now.retry("dead")]).to.deep.equal([true, true]);
   });

@@ -184,6 +184,7 @@ describe("embedNode (C14)", () => {
     const pauses = () => lines.flatMap(({ fields }) => fields["pauseMs"] ?? []);
     await until("the second start has failed", () => pauses().length >= 2);
     expect(pauses().slice(0, 2)).to.deep.equal([250, 500]);
+    expect(await node.ready({ timeoutMs: 1 }).catch(String)).to.match(/because the node has ended .*in use/);
     blocker.close();
     await node.ready(PATIENTLY);
   });

@@ -20,7 +20,7 @@ import type { StoredJob } from "./layout.js";
 import { ADD_OPTIONS, JOB_OPTIONS, QUEUE_OPTIONS } from "./queue-options.js";
 import { toAmount, toDuration, toName, toQueueName } from "./queue-options.js";
 import type { JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue-options.js";
-import { Worker } from "./worker.js";
+import { Worker, warnOfMisuse } from "./worker.js";
 
 const DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 const ATTEMPTS_MAX = 1_000_000;
@@ -29,11 +29,16 @@ interface NewJob extends StoredJob {
   readonly delayMs: number;
 }
 
+function isJobOperation(data: unknown): boolean {
+  return typeof data === "object" && data !== null && "nested" in data && "asText" in data && "op" in data;
+}
+
 /** A durable queue of jobs, which any number of programs may add to and work on (C15). */
 export class Queue<Input = unknown, Output = Input> {
   readonly name: string;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
+  #hasWarned = false;
 
   /** Use `client.queue`. */
   constructor(
@@ -57,6 +62,10 @@ export class Queue<Input = unknown, Output = Input> {
     options: JobOptions & RequestOptions = NO_OPTIONS,
   ): Promise<{ readonly id: string; readonly added: boolean }> {
     ADD_OPTIONS.check("add", options);
+    if (!this.#hasWarned && isJobOperation(data)) {
+      this.#hasWarned = true;
+      warnOfMisuse(this.name, "add() got the result of job(), and stores it as data: pass the data itself");
+    }
     const job = this.#check(data, options);
     const request = requestOptionsOf(options);
     // A stale reading is good enough to order a job that has no delay.

@@ -44,6 +44,13 @@ export class Worker {
       // Closing the client fails every request, which is no news to the program that closed it.
       if (!context.stm.closed.aborted) callListener(() => listener(error, job));
     };
+    if (context.stm.closed.aborted)
+      warnOfMisuse(context.name, "work() does nothing, because the client is closed");
+    if (Object.prototype.toString.call(handler).endsWith("GeneratorFunction]"))
+      warnOfMisuse(
+        context.name,
+        "the handler is a generator, so jobs end without running its body: remove the *",
+      );
     this.#config = { context, schema, handler, concurrency, report };
     this.#closed = this.#work(ttlSeconds);
   }
@@ -101,6 +108,11 @@ export class Worker {
     this.#shift?.wake();
     if (this.#runs.size === 0) this.#onIdle?.();
   }
+}
+
+/** Programs of 0.3.0 must keep running, so these mistakes are not refused. */
+export function warnOfMisuse(queue: string, mistake: string): void {
+  process.emitWarning(`in the queue ${queue}, ${mistake}`, { code: "RAFTKV_QUEUE_MISUSE" });
 }
 
 function warnOf(queue: string): WorkerErrorListener {
