@@ -140,7 +140,7 @@ describe("a Fastify service", () => {
   it("refuses a rate-limit store that is registered twice, which would count each request twice", async () => {
     const [app, store] = [newApp(), fastifyRateLimitStore(node.client, { prefix: "limits/" })];
     await app.register(rateLimit, { store });
-    const again = async () => void (await app.register(rateLimit, { store }));
+    const again = async (): Promise<unknown> => app.register(rateLimit, { store });
     expect(await again().catch(String)).to.contain("registered twice");
   });
 

@@ -130,7 +130,8 @@ export class Dispatcher implements SessionTransport {
       connection.refusals = 0;
       request.session?.heard(request);
       this.#end(request, null);
-      this.#settle(request, request.resolve, result);
+      if (this.#isPaced(request)) this.resumptions.add(request.resolve.bind(null, result));
+      else request.resolve(result);
     }
   }
 
@@ -295,12 +296,12 @@ export class Dispatcher implements SessionTransport {
     if (request.ended) return;
     request.connection?.inFlight.delete(request.id);
     this.#end(request, error);
-    this.#settle(request, request.reject, error);
+    if (this.#isPaced(request)) this.resumptions.add(request.reject.bind(null, error));
+    else request.reject(error);
   }
 
-  #settle({ call }: PendingRequest, settle: (outcome: unknown) => void, outcome: unknown): void {
-    if (this.resumptions.isNeeded && !OWN_OPS.has(call.op)) this.resumptions.add(() => settle(outcome));
-    else settle(outcome);
+  #isPaced({ call }: PendingRequest): boolean {
+    return this.resumptions.isNeeded && !OWN_OPS.has(call.op);
   }
 
   /** @param failure null if the request succeeded. */

@@ -46,7 +46,7 @@ describe("code that blocks the event loop for longer than a lease's TTL", () => 
   it("is not blamed for a lease that an outage has ended", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const lock = await (await cluster.connect()).lock("lock", { ttlSeconds: 2 });
-      await cluster.kill("n1");
+      cluster.kill("n1");
       await until("the lock is lost", () => lock.signal.aborted, PATIENT);
       expect(String(lock.signal.reason)).to.match(/not kept alive within its 2000 ms$/);
     }));
