@@ -154,6 +154,6 @@ export class LeaseKeeper {
       return;
     }
     const message = `the cluster does not know lease ${lease.id} any more, or the user may not write all its keys`;
-    lease.expired(message);
+    lease.lose(new RaftKvError("LEASE_NOT_FOUND", message + lease[RENEWALS].hint, { lease: lease.id }));
   }
 }

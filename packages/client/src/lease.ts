@@ -38,8 +38,6 @@ export interface Granted {
 const MARGIN_PERCENT = 10;
 /** A renewal is sent after a third of the TTL. A larger margin would leave too little time for its reply. */
 const MARGIN_PERCENT_MAX = 50;
-/** A timer that is late by more than this share of the TTL has had a part in the loss of the lease. */
-const BLOCKED_SHARE = 0.1;
 
 export function toMarginPercent(value: number | undefined): number {
   if (value === undefined) return MARGIN_PERCENT;
@@ -124,14 +122,6 @@ export class Lease {
     if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
   }
 
-  /** @internal Loses the lease, and names a blocked event loop if that is the likely cause. */
-  expired(message: string): void {
-    const { lateMs } = this[RENEWALS];
-    const blocked = `; the event loop was blocked for at least ${Math.floor(lateMs)} ms: block it for less than half of ttlSeconds, or raise ttlSeconds`;
-    const hint = lateMs > this.ttlMs * BLOCKED_SHARE ? blocked : "";
-    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + hint, { lease: this.id }));
-  }
-
   /** @internal */
   lose(reason: RaftKvError): void {
     if (!this.#isKept) return;
@@ -174,7 +164,7 @@ export class Lease {
     if (!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs))
       return void setImmediate(() => this.#expire(this.#untilMs === untilMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
-    this.expired(message);
+    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id }));
   }
 
   #clear(): void {

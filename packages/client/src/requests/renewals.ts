@@ -3,6 +3,9 @@ import { performance, setImmediate } from "@raftkv/protocol/timers";
 /** The key under which a lease has its `Renewals`. It is a symbol so that it is no part of the promised interface. */
 export const RENEWALS = Symbol("renewals");
 
+/** A timer that is late by more than this share of the TTL has had a part in the loss of the lease. */
+const BLOCKED_SHARE = 0.1;
+
 /** The renewals of one lease, and the means to put them before code that may block the event loop. */
 export class Renewals {
   /** The `performance.now()` time at which the next renewal is due. */
@@ -23,6 +26,12 @@ export class Renewals {
 
   get isUnanswered(): boolean {
     return this.#unanswered.length > 0;
+  }
+
+  /** The end of the message about the lease's loss. It is empty unless a blocked event loop is the likely cause. */
+  get hint(): string {
+    if (this.lateMs <= this.#ttlMs * BLOCKED_SHARE) return "";
+    return `; the event loop was blocked for at least ${Math.floor(this.lateMs)} ms: block it for less than half of ttlSeconds, or raise ttlSeconds`;
   }
 
   /** The time for which the cluster keeps the lease if the latest unanswered renewal has reached it. */
