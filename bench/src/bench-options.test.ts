@@ -1,11 +1,14 @@
 import { expect } from "chai";
-import { parseBenchOptions } from "./bench-options.js";
-import { UsageError } from "./options.js";
+import { UsageError, readOptions } from "@raftkv/kit";
+import { OPTIONS, QUICK } from "./bench-options.js";
+import { withQuick } from "./command.js";
+
+const parseBenchOptions = (args: readonly string[]) => readOptions(OPTIONS, withQuick(QUICK, args)).values;
 
 describe("Options of the benchmark", () => {
   it("name workloads by their beginnings, in the order of the registry", () => {
     const options = parseBenchOptions(["--workloads", "mixed,put-64,get"]);
-    expect(options?.workloads.map(({ name }) => name)).to.deep.equal([
+    expect(options.workloads.map(({ name }) => name)).to.deep.equal([
       "put-64",
       "get-1",
       "get-64",
@@ -16,12 +19,12 @@ describe("Options of the benchmark", () => {
 
   it("are small with --quick, but for those that are given", () => {
     const options = parseBenchOptions(["--quick", "--rounds", "5"]);
-    expect([options?.rounds, options?.seconds, options?.keys]).to.deep.equal([5, 1, 5_000]);
+    expect([options.rounds, options.seconds, options.keys]).to.deep.equal([5, 1, 5_000]);
   });
 
   it("give each side its connections, or all the same", () => {
-    const of = (list: string): unknown => parseBenchOptions(["--connections", list])?.connectionsMax;
-    expect(parseBenchOptions([])?.connectionsMax).to.deep.equal({
+    const of = (list: string): unknown => parseBenchOptions(["--connections", list]).connections;
+    expect(parseBenchOptions([]).connections).to.deep.equal({
       raftkv: 2,
       etcd: 2,
       nats: 2,
@@ -39,6 +42,5 @@ describe("Options of the benchmark", () => {
     for (const args of [["--workloads", "putt"], ["--peers", "zookeeper"], ["--rounds", "0"], ["--fast"]]) {
       expect(() => parseBenchOptions(args), args.join(" ")).to.throw(UsageError);
     }
-    expect(parseBenchOptions(["--help"])).to.equal(null);
   });
 });

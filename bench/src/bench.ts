@@ -1,7 +1,7 @@
 // `npm run bench`: runs the same heavy loads on raftkv and on its peers, in turns.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { HELP, parseBenchOptions } from "./bench-options.js";
+import { ABOUT, OPTIONS, QUICK } from "./bench-options.js";
 import type { BenchOptions } from "./bench-options.js";
 import { EXIT_FAILED, runCommand } from "./command.js";
 import type { LoaderGroup } from "./loader/group.js";
@@ -28,18 +28,13 @@ const DISK_SECONDS = 1;
 const FILL_CLIENTS = 256;
 const AGAIN_SECONDS = 1;
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const options = parseBenchOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
+async function main(options: BenchOptions, signal: AbortSignal): Promise<number> {
   // etcd runs first, because the open loop's rate is half of etcd's best rate.
   const wanted = (["etcd", "raftkv", "nats", "echo"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
   const named = wanted.map((name) => SIDES[name]);
-  const before = options.beforeDirectory === null ? [] : [await earlierBuild(options.beforeDirectory)];
+  const before = options.before === null ? [] : [await earlierBuild(options.before)];
   const sides = await installedSides([...(options.etcdApi ? named.map(throughEtcdApi) : named), ...before]);
   const results = await withFolder(options.directory, (folder) =>
     new Bench(options, sides, folder, signal).run(),
@@ -108,7 +103,7 @@ class Bench {
       diskSyncsPerSecond: this.#diskSyncs,
       sides: this.#sides.map((side) => {
         const { name, title, unsynced } = side;
-        const connections = this.#options.connectionsMax[name];
+        const connections = this.#options.connections[name];
         return { name, title, version: side.version(), unsynced, connections };
       }),
       workloads: workloads.map((workload) => {
@@ -131,7 +126,7 @@ class Bench {
   }
 
   #context(side: SideName): WorkloadContext {
-    const connectionsMax = this.#options.connectionsMax[side];
+    const connectionsMax = this.#options.connections[side];
     return { ...this.#options, connectionsMax, openRate: this.#openRate ?? 0 };
   }
 
@@ -158,7 +153,7 @@ class Bench {
   async #warmUp({ side, running, loaders }: Contender): Promise<void> {
     const { freshWarmupSeconds: seconds, keys, profileDirectory } = this.#options;
     this.#progress.begin(`${side.title}: warm-up`);
-    const connections = this.#options.connectionsMax[side.name];
+    const connections = this.#options.connections[side.name];
     const job = { ...JOB_DEFAULTS, warmupSeconds: 0, seconds, keys, connections };
     await measureJob(running, loaders, job, this.#progress);
     if (side.name === "raftkv" && profileDirectory !== null) {
@@ -182,7 +177,7 @@ class Bench {
     const { side, running, loaders } = contender;
     if (workload.name === "open") this.#openRate ??= this.#halfOfBest(side);
     if (!workload.needsKeys || contender.hasKeys) return;
-    const connections = this.#options.connectionsMax[side.name];
+    const connections = this.#options.connections[side.name];
     const shape = {
       mode: "fill",
       clients: FILL_CLIENTS,
@@ -263,4 +258,4 @@ async function tell(
     process.stdout.write(`${summarizeProfiles(profileDirectory)} sums up the profiles.\n`);
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({ name: "bench", about: ABOUT, options: OPTIONS, quick: QUICK, run: main });

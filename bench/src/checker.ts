@@ -7,14 +7,12 @@ import type {
   StringOperation,
   Transaction,
 } from "@raftkv/checker";
-import { HELP, parseOptions } from "./checker/options.js";
+import { ProgramError, Random, log, runProgram } from "@raftkv/kit";
+import { OPTIONS } from "./checker/options.js";
 import type { CheckerBenchOptions } from "./checker/options.js";
-import { Draws, kvService, listService, record, registerService, stringService } from "./checker/workload.js";
+import { kvService, listService, record, registerService, stringService } from "./checker/workload.js";
 import type { Service } from "./checker/workload.js";
-import { UsageError } from "./options.js";
 
-const EXIT_WRONG = 1;
-const EXIT_USAGE = 2;
 const MIB = 1024 * 1024;
 
 interface Workload {
@@ -57,21 +55,16 @@ interface Figures {
   readonly residentMib: number;
 }
 
-async function main(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return;
-  }
+async function main(options: CheckerBenchOptions): Promise<number> {
   const { keys, operations, processes, seed, unknown, values } = options;
-  say(
+  log(
     `${operations} operations by ${processes} processes over ${keys} keys, ${unknown * 100} % of unknown outcome, ` +
       `${values === 0 ? "all values different" : `${values} values`}, seed ${seed}`,
   );
-  say(`${"".padEnd(32)}${"verdict".padEnd(18)}${"seconds".padStart(9)}${"resident MiB".padStart(14)}`);
+  log(`${"".padEnd(32)}${"verdict".padEnd(18)}${"seconds".padStart(9)}${"resident MiB".padStart(14)}`);
   const figures: Figures[] = [];
   for (const workload of WORKLOADS) {
-    const history = record(workload.service(options), options, new Draws(seed));
+    const history = record(workload.service(options), options, new Random(seed));
     figures.push(measure(workload, history, "linearizable"));
     figures.push(measure(workload, spoil(history), "not linearizable"));
   }
@@ -80,9 +73,8 @@ async function main(args: readonly string[]): Promise<void> {
       options.jsonFile,
       `${JSON.stringify({ node: process.version, options, figures }, null, 2)}\n`,
     );
-  if (figures.every(({ expected, verdict }) => expected === verdict)) return;
-  process.stderr.write("error: a verdict is wrong\n");
-  process.exitCode = EXIT_WRONG;
+  if (figures.every(({ expected, verdict }) => expected === verdict)) return 0;
+  throw new ProgramError("a verdict is wrong", 1);
 }
 
 function measure({ judge, name }: Workload, history: readonly Operation[], expected: string): Figures {
@@ -91,7 +83,7 @@ function measure({ judge, name }: Workload, history: readonly Operation[], expec
   const seconds = (performance.now() - started) / 1000;
   const residentMib = Math.round(process.memoryUsage.rss() / MIB);
   const workload = expected === "linearizable" ? name : "  with one wrong answer";
-  say(
+  log(
     `${workload.padEnd(32)}${verdict.padEnd(18)}${seconds.toFixed(2).padStart(9)}${String(residentMib).padStart(14)}`,
   );
   const unknown = history.filter(({ outcome }) => outcome === "unknown").length;
@@ -120,14 +112,10 @@ function spoil(history: readonly Operation[]): Operation[] {
   });
 }
 
-function say(line: string): void {
-  process.stdout.write(`${line}\n`);
-}
-
-try {
-  await main(process.argv.slice(2));
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`error: ${error.message} (USAGE)\n`);
-  process.exitCode = EXIT_USAGE;
-}
+process.exitCode = await runProgram({
+  name: "bench checker",
+  about: `Makes histories of clients that use correct objects at the same time, lets the checkers judge them, and prints how long
+that took. Then the same with one answer made wrong, the explanation included. Fails if a verdict is wrong.`,
+  options: OPTIONS,
+  run: main,
+});

@@ -1,11 +1,11 @@
 // `npm run bench failover`: measures how long writes stall when the leader is killed, frozen or stopped cleanly.
-import { tmpdir } from "node:os";
-import { EXIT_FAILED, runCommand } from "./command.js";
+import { option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
+import { DIRECTORY, EXIT_FAILED, OUT, runCommand, someOf } from "./command.js";
 import { SIGNALS, runTrial } from "./failover-trial.js";
 import type { TrialOptions } from "./failover-trial.js";
 import type { LoaderGroup } from "./loader/group.js";
 import { describeThisRun } from "./machine.js";
-import { integer, names, number, parseValues } from "./options.js";
 import { Progress } from "./progress.js";
 import { failoverTable } from "./report/failover-table.js";
 import type { FailoverResults, Harm, Trial } from "./report/failover-table.js";
@@ -13,27 +13,19 @@ import { saveResults } from "./report/files.js";
 import { plainTable } from "./report/plain.js";
 import { installedSides, withFolder, withLoaders, withSide } from "./running.js";
 import { SIDES } from "./sides/index.js";
-import type { NamedSide } from "./sides/index.js";
 import type { RunningSide, Side } from "./sides/side.js";
 
-const HELP = `Usage: npm run bench failover -- [options]
-
-Signals the leaders of raftkv and etcd in turns, under load. Prints the time until the first acknowledged write, and
-the longest time that any client waited.
-
-  --times N       trials of each failure on each side             20
-  --harms LIST    kill (SIGKILL), stop (SIGSTOP), end (SIGTERM)   all
-  --peers LIST    etcd or none                                    etcd
-  --clients N     closed-loop clients, each with a connection     16
-  --timeout-ms N  the clients' timeout for a put                  1000
-  --after S       how long the load continues after the signal    6
-  --quick         two trials
-  --dir DIR       where the data goes                             the system's temporary folder
-  --out DIR       where failover.json goes                        bench/results
-  --help
-`;
-
-const TEXTS = ["times", "harms", "peers", "clients", "timeout-ms", "after", "dir", "out"];
+const OPTIONS = {
+  times: option.integer("trials of each failure on each side", 20, 1, 10_000),
+  harms: someOf("kill (SIGKILL), stop (SIGSTOP), end (SIGTERM)", Object.keys(SIGNALS) as Harm[]),
+  peers: someOf("the other side", ["etcd"]),
+  clients: option.integer("closed-loop clients, each with a connection", 16, 1, 1_000),
+  timeoutMs: option.integer("the clients' timeout for a put", 1_000, 10, 60_000),
+  afterSeconds: option.named("after", option.number("seconds of load after the signal", 6, 1, 120)),
+  quick: option.flag("two trials"),
+  directory: DIRECTORY,
+  outDirectory: OUT,
+};
 
 interface Subject {
   readonly side: Side;
@@ -41,29 +33,13 @@ interface Subject {
   readonly loaders: LoaderGroup;
 }
 
-interface FailoverOptions extends TrialOptions {
-  readonly harms: readonly Harm[];
-  readonly times: number;
-}
+type FailoverOptions = Values<typeof OPTIONS> & TrialOptions;
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const values = parseValues(args, { texts: TEXTS, flags: ["quick"] });
-  if (values === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  const options: FailoverOptions = {
-    harms: names("harms", values["harms"] ?? "kill,stop,end", Object.keys(SIGNALS)) as Harm[],
-    times: integer("times", values["times"] ?? (values["quick"] === "true" ? "2" : "20"), 1, 10_000),
-    clients: integer("clients", values["clients"] ?? "16", 1, 1_000),
-    timeoutMs: integer("timeout-ms", values["timeout-ms"] ?? "1000", 10, 60_000),
-    afterSeconds: number("after", values["after"] ?? "6", 1, 120),
-    signal,
-  };
-  const peers = names("peers", values["peers"] ?? "etcd", ["etcd"]) as NamedSide[];
-  const sides = await installedSides([SIDES.raftkv, ...peers.map((name) => SIDES[name])]);
+async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const options = { ...values, signal };
+  const sides = await installedSides([SIDES.raftkv, ...options.peers.map((name) => SIDES[name])]);
   const origin = describeThisRun();
-  const trials = await withFolder(values["dir"] ?? tmpdir(), (folder) =>
+  const trials = await withFolder(options.directory, (folder) =>
     withSubjects(sides, folder, signal, (subjects) => runTrials(subjects, options)),
   );
   const results: FailoverResults = {
@@ -74,7 +50,7 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
     sides: sides.map((side) => ({ name: side.name, title: side.title, version: side.version() })),
     trials,
   };
-  const path = await saveResults(values["out"] ?? "bench/results", "failover", results);
+  const path = await saveResults(options.outDirectory, "failover", results);
   process.stdout.write(`${plainTable(failoverTable(results))}\n${path} has every trial.\n`);
   return trials.every(({ outage }) => outage.firstAckMicros >= 0) ? 0 : EXIT_FAILED;
 }
@@ -127,4 +103,11 @@ async function runTrials(subjects: readonly Subject[], options: FailoverOptions)
   return trials;
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({
+  name: "bench failover",
+  about: `Signals the leaders of raftkv and etcd in turns, under load. Prints the time until the first acknowledged write, and
+the longest time that any client waited.`,
+  options: OPTIONS,
+  quick: "--times 2",
+  run: main,
+});

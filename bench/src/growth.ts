@@ -1,8 +1,8 @@
 // `npm run bench growth`: measures the effect of more keys, more nodes, restarts and long runs.
 import { setTimeout as delay } from "node:timers/promises";
-import { runCommand } from "./command.js";
-import { HELP, parseGrowthOptions } from "./growth-options.js";
-import type { GrowthOptions } from "./growth-options.js";
+import { option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
+import { DIRECTORY, OUT, integers, runCommand, someOf } from "./command.js";
 import { folderBytes, p99Of, putLoad } from "./growth-load.js";
 import type { Subject } from "./growth-load.js";
 import type { Job } from "./loader/protocol.js";
@@ -19,6 +19,25 @@ import { installedSides, withFolder, withLoaders, withSide } from "./running.js"
 import { SIDES } from "./sides/index.js";
 import { waitFor } from "./sides/servers.js";
 import type { Side } from "./sides/side.js";
+
+const HOUR_MINUTES = 60;
+
+const OPTIONS = {
+  parts: someOf("the parts", ["keys", "nodes", "restart"]),
+  peers: someOf("the other side", ["etcd"]),
+  keysMax: option.named("max-keys", option.integer("keys that the first part grows to", 1e7, 10_000, 1e9)),
+  restartKeys: option.integer("keys in the store that is restarted", 1_000_000, 1, 1e9),
+  nodes: integers("sizes of the second part", "1,3,5,7", 1, 9),
+  clients: option.integer("closed-loop clients that put", 256, 1, 100_000),
+  seconds: option.number("how long each is measured", 5, 0.1, 3_600),
+  hour: option.flag("also an hour of raftkv at 70 % of the limit"),
+  minutes: option.number("as --hour, for another time", null, 0.1, 10_000),
+  quick: option.flag("small figures, which only show that everything works"),
+  directory: DIRECTORY,
+  outDirectory: OUT,
+};
+/** `minutes` is the duration of the long run, or 0 to skip it. */
+type GrowthOptions = Values<typeof OPTIONS> & { readonly minutes: number };
 
 const FIRST_KEYS = 10_000;
 const GROWTH_FACTOR = 10;
@@ -199,12 +218,8 @@ class Growth {
   }
 }
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const options = parseGrowthOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
+async function main(given: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const options = { ...given, minutes: given.minutes ?? (given.hour ? HOUR_MINUTES : 0) };
   const origin = describeThisRun();
   const sides = await installedSides([SIDES.raftkv, ...options.peers.map((name) => SIDES[name])]);
   const found = await withFolder(options.directory, (folder) =>
@@ -217,4 +232,12 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   return 0;
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({
+  name: "bench growth",
+  about: `What changes as a cluster grows: the cost of a put and the memory at 10,000 keys and ten times as many, over and over;
+the same with 1, 3, 5 and 7 nodes; how soon a node answers a linearizable read again after kill -9; and, with --hour,
+whether throughput, latency, memory, disk and event-loop lag stay flat at 70 % of the limit.`,
+  options: OPTIONS,
+  quick: "--max-keys 20000 --restart-keys 10000 --nodes 1,3 --seconds 1",
+  run: main,
+});

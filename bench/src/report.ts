@@ -3,8 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { UsageError, option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { runCommand } from "./command.js";
-import { UsageError, names, parseValues } from "./options.js";
 import type { FailoverResults } from "./report/failover-table.js";
 import { loadResults } from "./report/files.js";
 import type { LightResults } from "./report/light-table.js";
@@ -23,32 +24,28 @@ const RUNS = {
 };
 type RunName = keyof typeof RUNS;
 
-const HELP = `Usage: npm run bench report -- [options]
+const RUN_NAMES = Object.keys(RUNS) as RunName[];
 
-Writes the tables of docs/performance.md from saved results. A table without results stays as it is.
+const OPTIONS = {
+  measure: option.list("first makes these runs", [], [...RUN_NAMES, "all", "none"]),
+  node: option.text("Node.js programs for the light loads (default: the one that runs this)", null),
+  from: option.text("where the results are", "bench/results"),
+  doc: option.text("the page", "docs/performance.md"),
+};
 
-  --measure LIST  first makes these runs, or all of them                  none
-  --node LIST     Node.js programs for the light loads                    the one that runs this
-  --from DIR      where the results are                                   bench/results
-  --doc FILE      the page                                                docs/performance.md
-  --help
+const ABOUT = `Writes the tables of docs/performance.md from saved results. A table without results stays as it is.
 
 The runs use the etcd and kube-apiserver on the PATH:
 ${Object.entries(RUNS)
   .map(([run, { name, args }]) => `  ${run.padEnd(10)}npm run bench ${name} -- ${args}`)
-  .join("\n")}
-`;
+  .join("\n")}`;
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const values = parseValues(args, { texts: ["measure", "node", "from", "doc"], flags: [] });
-  if (values === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  const { measure = "none", node, from = "bench/results", doc = "docs/performance.md" } = values;
-  const all = Object.keys(RUNS);
-  for (const run of (measure === "all" ? all : names("measure", measure, all)) as RunName[]) {
-    const more = run === "light" && node !== undefined ? ["--node", node] : [];
+async function main(
+  { measure, node, from, doc }: Values<typeof OPTIONS>,
+  signal: AbortSignal,
+): Promise<number> {
+  for (const run of RUN_NAMES.filter((name) => measure.includes(name) || measure.includes("all"))) {
+    const more = run === "light" && node !== null ? ["--node", node] : [];
     await execute(run, [...more, "--out", from], signal);
   }
   const sections = sectionsOf(from);
@@ -91,4 +88,4 @@ function sectionsOf(directory: string): Map<string, string> {
   return sections;
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({ name: "bench report", about: ABOUT, options: OPTIONS, run: main });

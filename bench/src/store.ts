@@ -1,29 +1,56 @@
 import { fork } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { Presets, SingleBar } from "cli-progress";
-import { UsageError } from "./options.js";
+import { among, numberIn, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import type { Rate, StoreBenchMessage, StoreBenchTask, StoreFigures } from "./store/measure.js";
-import { HELP, parseOptions } from "./store/options.js";
+import { DIRECTORY, JSON_FILE, integers } from "./command.js";
 
-const EXIT_USAGE = 2;
 const MIB = 1024 * 1024;
 const PLAIN_LINE_EVERY_MS = 5_000;
 
-async function main(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return;
-  }
-  const { valueBytes, puts, gets, batch, dir, set } = options;
+const SETTABLE = [
+  "cacheBytes",
+  "headerBytesMax",
+  "unwrittenBytesMax",
+  "memtableBytesMax",
+  // The store accepts this as a deprecated alias of `memtableBytesMax`.
+  "unsettledBytesMax",
+  "inlineValueBytesMax",
+  "writeBufferBytes",
+  "blockCacheBytes",
+  "blockBytes",
+  "tableBytes",
+];
+
+const OPTIONS = {
+  keys: integers("the sizes", "10000,100000,1000000", 1_000, 1e8),
+  valueBytes: option.integer("the size of a value", 256, 0, MIB),
+  puts: option.integer("overwrites that are measured", 200_000, 1, 1e9),
+  gets: option.integer("gets that are measured, of each kind", 200_000, 1, 1e9),
+  batch: option.integer("entries applied at once", 128, 1, 100_000),
+  set: option.list("options of the store as NAME=NUMBER, such as inlineValueBytesMax or cacheBytes", []),
+  directory: DIRECTORY,
+  jsonFile: JSON_FILE,
+};
+
+function settingOf(pair: string): [name: string, value: number] {
+  const [name = "", value = ""] = pair.split("=");
+  return [among(SETTABLE, name, "--set"), numberIn(0, 2 ** 40)(value, `--set ${name}`)];
+}
+
+async function main(options: Values<typeof OPTIONS>): Promise<number> {
+  const set = Object.fromEntries(options.set.map(settingOf));
+  const { valueBytes, puts, gets, batch, directory } = options;
   const all: StoreFigures[] = [];
   for (const keys of options.keys) {
-    all.push(await measure({ directory: dir, keys, valueBytes, puts, gets, batch, options: set }));
+    all.push(await measure({ directory, keys, valueBytes, puts, gets, batch, options: set }));
   }
   process.stdout.write(`${describe(all, valueBytes)}\n`);
   if (options.jsonFile !== null) {
     await writeFile(options.jsonFile, `${JSON.stringify({ node: process.version, valueBytes, set, all })}\n`);
   }
+  return 0;
 }
 
 /** Each size is measured in a new process, so that its memory does not include that of an earlier size. */
@@ -112,10 +139,10 @@ function describe(all: readonly StoreFigures[], valueBytes: number): string {
   ].join("\n");
 }
 
-try {
-  await main(process.argv.slice(2));
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`error: ${error.message}\n`);
-  process.exitCode = EXIT_USAGE;
-}
+process.exitCode = await runProgram({
+  name: "bench store",
+  about: `Fills a store with keys, without a log or a cluster around it, and measures puts, gets, scans, memory, disk and
+opening; each size in a process of its own. 10,000,000 keys of 256 bytes take about 8 GB of disk and several minutes.`,
+  options: OPTIONS,
+  run: main,
+});

@@ -1,19 +1,17 @@
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { UsageError } from "./options.js";
+import { log, option, runProgram } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { measureAppends } from "./wal/appends.js";
 import type { AppendFigures } from "./wal/appends.js";
 import { measureFileKinds, measurePreparation } from "./wal/file-kinds.js";
 import type { FileKindFigures } from "./wal/file-kinds.js";
 import { measureGrowth, measureReplay } from "./wal/long-log.js";
 import type { GrowthFigures, ReplayFigures } from "./wal/long-log.js";
-import { HELP, parseOptions } from "./wal/options.js";
-import type { WalBenchOptions } from "./wal/options.js";
 import { measureRaw } from "./wal/raw-disk.js";
 import type { RawFigures } from "./wal/raw-disk.js";
+import { DIRECTORY, JSON_FILE } from "./command.js";
 
-const EXIT_USAGE = 2;
 const MIB = 1024 * 1024;
 const GIB = 1024 * MIB;
 const ENTRY_BYTES = [16, 256, 4 * 1024, 64 * 1024];
@@ -21,6 +19,19 @@ const IN_FLIGHT = [1, 16, 256];
 const PREPARATIONS = 5;
 /** The batch sizes for `--segments` represent a small command, a page and a group commit. */
 const BATCH_BYTES = [336, 4 * 1024, 64 * 1024];
+
+const OPTIONS = {
+  seconds: option.number("how long each cell of the table is measured", 1, 0.05, 3_600),
+  replayEntries: option.integer("entries of 256 bytes in the log that is read back", 1_000_000, 0, 1e8),
+  growGib: option.number("also measures memory while a log grows to this size", 0, 0, 1_024),
+  segments: option.flag(
+    "instead, compares zero-filled, recycled and growing files, with fdatasync and with O_DSYNC",
+  ),
+  rounds: option.integer("rounds of --segments, each with 20 batches in each way", 100, 1, 1_000),
+  directory: DIRECTORY,
+  jsonFile: JSON_FILE,
+};
+type WalBenchOptions = Values<typeof OPTIONS>;
 
 /** The figures of the bare disk and of both modes of the log, for one entry size and one level of concurrency. */
 interface Cell {
@@ -45,25 +56,21 @@ interface SegmentFigures {
   readonly batches: readonly { readonly batchBytes: number; readonly ways: readonly FileKindFigures[] }[];
 }
 
-async function main(args: readonly string[]): Promise<void> {
-  const options = parseOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return;
-  }
-  const parent = resolve(options.dir ?? tmpdir());
+async function main(options: WalBenchOptions): Promise<number> {
+  const parent = resolve(options.directory);
   await mkdir(parent, { recursive: true });
   const dir = await mkdtemp(join(parent, "raftkv-bench-wal-"));
   try {
     const figures = options.segments ? await measureSegments(dir, options) : await measure(dir, options);
     if (options.jsonFile !== null) await writeFile(options.jsonFile, `${JSON.stringify(figures, null, 2)}\n`);
+    return 0;
   } finally {
     await rm(dir, { recursive: true, force: true });
   }
 }
 
 async function measure(dir: string, options: WalBenchOptions): Promise<WalFigures> {
-  say(
+  log(
     row([
       "bytes",
       "in flight",
@@ -104,8 +111,8 @@ async function measureSegments(dir: string, { rounds }: WalBenchOptions): Promis
   for (let round = 0; round < PREPARATIONS; round += 1)
     prepareSeconds.push(await inDirectory(dir, "prepare", (path) => measurePreparation(join(path, "file"))));
   const seconds = prepareSeconds.map((each) => each.toFixed(2)).join(", ");
-  say(`a zero-filled segment of 64 MiB is made in ${seconds} s\n`);
-  say(row(["bytes", "sync", "file", "", "", "p50 ms", "p99 ms", "", "to the first", "quartiles"]));
+  log(`a zero-filled segment of 64 MiB is made in ${seconds} s\n`);
+  log(row(["bytes", "sync", "file", "", "", "p50 ms", "p99 ms", "", "to the first", "quartiles"]));
   const batches: { batchBytes: number; ways: FileKindFigures[] }[] = [];
   for (const batchBytes of BATCH_BYTES) {
     const ways = await inDirectory(dir, "kinds", (path) => measureFileKinds(path, { batchBytes, rounds }));
@@ -113,7 +120,7 @@ async function measureSegments(dir: string, { rounds }: WalBenchOptions): Promis
     for (const { file, p50Ms, p99Ms, ratio, sync } of ways) {
       const times = ["", "", p50Ms.toFixed(3), p99Ms.toFixed(2), ""];
       const quartiles = `${ratio.lower.toFixed(2)} to ${ratio.upper.toFixed(2)}`;
-      say(row([String(batchBytes), sync, file, ...times, ratio.median.toFixed(2), quartiles]));
+      log(row([String(batchBytes), sync, file, ...times, ratio.median.toFixed(2), quartiles]));
     }
   }
   return { node: process.version, rounds, prepareSeconds, batches };
@@ -146,15 +153,15 @@ async function inDirectory<T>(dir: string, name: string, run: (path: string) => 
 
 function tellCell({ entryBytes, inFlight, memtable, raw, walOnly }: Cell): void {
   const head = [String(entryBytes), String(inFlight)];
-  say(row([...head, "raw", rate(raw.entriesPerSecond), megabytes(raw.bytesPerSecond)]));
-  for (const [mode, log] of [
+  log(row([...head, "raw", rate(raw.entriesPerSecond), megabytes(raw.bytesPerSecond)]));
+  for (const [mode, figures] of [
     ["memtable", memtable],
     ["WAL-only", walOnly],
   ] as const) {
-    const { bytesPerSecond, cpuMicrosPerEntry, entriesPerSecond, p50Ms, p99Ms, syncsPerEntry } = log;
+    const { bytesPerSecond, cpuMicrosPerEntry, entriesPerSecond, p50Ms, p99Ms, syncsPerEntry } = figures;
     const share = `${Math.round((100 * entriesPerSecond) / raw.entriesPerSecond)} %`;
     const times = [p50Ms.toFixed(2), p99Ms.toFixed(2), cpuMicrosPerEntry.toFixed(1)];
-    say(
+    log(
       row([
         ...head,
         mode,
@@ -169,7 +176,7 @@ function tellCell({ entryBytes, inFlight, memtable, raw, walOnly }: Cell): void 
 }
 
 function tellReplay({ entries, logBytes, openSeconds, readSeconds }: ReplayFigures): void {
-  say(
+  log(
     `\nreplay of ${entries} entries (${Math.round(logBytes / MIB)} MiB): opened in ${openSeconds.toFixed(2)} s ` +
       `(${rate(entries / openSeconds)} entries/s), read back in ${readSeconds.toFixed(2)} s (${rate(entries / readSeconds)} entries/s)`,
   );
@@ -177,11 +184,11 @@ function tellReplay({ entries, logBytes, openSeconds, readSeconds }: ReplayFigur
 
 function tellGrowth({ samples, seconds }: GrowthFigures): void {
   const last = samples.at(-1);
-  say(
+  log(
     `\nmemory while the log grew to ${((last?.logBytes ?? 0) / GIB).toFixed(1)} GiB in ${seconds.toFixed(0)} s:`,
   );
   for (const { heapBytes, logBytes, residentBytes } of samples) {
-    say(
+    log(
       `  log ${String(Math.round(logBytes / MIB)).padStart(6)} MiB: resident ${Math.round(residentBytes / MIB)} MiB, ` +
         `heap ${Math.round(heapBytes / MIB)} MiB`,
     );
@@ -202,14 +209,10 @@ function megabytes(bytesPerSecond: number): string {
   return (bytesPerSecond / 1e6).toFixed(1);
 }
 
-function say(line: string): void {
-  process.stdout.write(`${line}\n`);
-}
-
-try {
-  await main(process.argv.slice(2));
-} catch (error) {
-  if (!(error instanceof UsageError)) throw error;
-  process.stderr.write(`error: ${error.message} (USAGE)\n`);
-  process.exitCode = EXIT_USAGE;
-}
+process.exitCode = await runProgram({
+  name: "bench wal",
+  about: `Appends to a log, without a cluster around it: entries and bytes per second for several sizes, with several appends in
+flight, with memtable and WAL-only, beside a raw loop of write and fdatasync on the same disk. Then it reads a log back.`,
+  options: OPTIONS,
+  run: main,
+});

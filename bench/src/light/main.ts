@@ -16,7 +16,7 @@ import { raftkvByCommand } from "../sides/raftkv.js";
 import type { Build } from "../sides/raftkv.js";
 import type { Side } from "../sides/side.js";
 import { LOADS } from "./loads.js";
-import { HELP, parseLightOptions } from "./options.js";
+import { ABOUT, OPTIONS, lightOptionsOf } from "./options.js";
 import type { LightOptions, LoadName } from "./options.js";
 
 interface Contestant {
@@ -25,12 +25,7 @@ interface Contestant {
   readonly build: Build | null;
 }
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const options = parseLightOptions(args);
-  if (options === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
+async function main(options: LightOptions, signal: AbortSignal): Promise<number> {
   const results = await new LightBench(options, await contestantsOf(options), signal).run();
   const path = await saveResults(options.outDirectory, "light", results);
   process.stdout.write(plainTable(lightTable(results)));
@@ -162,4 +157,10 @@ function titleOf(side: Side): string {
   return side.name === "etcd" ? side.version() : `${side.title}, ${side.version()}`;
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({
+  name: "bench light",
+  about: ABOUT,
+  options: OPTIONS,
+  quick: "--rounds 1",
+  run: (values, signal) => main(lightOptionsOf(values), signal),
+});

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { UsageError } from "../options.js";
+import { UsageError } from "@raftkv/kit";
 
 /** Writes `NAME.json` and returns its path. */
 export async function saveResults(directory: string, name: string, results: object): Promise<string> {

@@ -1,5 +1,5 @@
 // The generated sections of docs/performance.md.
-import { UsageError } from "../options.js";
+import { UsageError } from "@raftkv/kit";
 import { failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
 import { mebibytes, millis } from "./format.js";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { UsageError } from "../options.js";
+import { UsageError } from "@raftkv/kit";
 import type { Side } from "./side.js";
 
 /**

@@ -23,6 +23,8 @@ export interface Option<T> {
   /** The value's name in the help text, or null for a flag that takes no value. */
   readonly placeholder: string | null;
   readonly about: string;
+  /** The name on the command line, if it differs from the option's key. */
+  readonly name?: string;
   /** `texts` has one entry for each time the option was given. */
   read(texts: readonly string[], flag: string): T;
 }
@@ -49,15 +51,17 @@ function single<T, F extends T | null>(
   };
 }
 
-function wholeNumber(min: number, max: number) {
+/** Returns a parser of the numbers in [min, max]. Unless they must be `whole`, it also takes fractions. */
+export function numberIn(min: number, max: number, { whole } = { whole: true }) {
   return (text: string, flag: string): number => {
-    if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+    const isNumber = whole ? /^\d+$/.test(text) : text.trim() !== "";
+    if (isNumber && Number(text) >= min && Number(text) <= max) return Number(text);
     const range = max === Number.MAX_SAFE_INTEGER ? `from ${min}` : `from ${min} to ${max}`;
-    throw new UsageError(`${flag} is "${text}", but must be a whole number ${range}`);
+    throw new UsageError(`${flag} is "${text}", but must be a ${whole ? "whole " : ""}number ${range}`);
   };
 }
 
-function among<T extends string>(names: readonly T[], text: string, flag: string): T {
+export function among<T extends string>(names: readonly T[], text: string, flag: string): T {
   const name = names.find((one) => one === text);
   if (name !== undefined) return name;
   throw new UsageError(`${flag} is "${text}", but must be one of ${names.join(", ")}`);
@@ -66,11 +70,23 @@ function among<T extends string>(names: readonly T[], text: string, flag: string
 /** The kinds of option. With a `fallback` of null, an option that is not given has the value null. */
 export const option = {
   integer: <F extends number | null>(about: string, fallback: F, min = 1, max = Number.MAX_SAFE_INTEGER) =>
-    single<number, F>("N", about, fallback, wholeNumber(min, max)),
+    single<number, F>("N", about, fallback, numberIn(min, max)),
+
+  number: <F extends number | null>(about: string, fallback: F, min: number, max: number) =>
+    single<number, F>("X", about, fallback, numberIn(min, max, { whole: false })),
+
+  /** An option with a syntax of its own, in which the `fallback` is written too. */
+  parsed: <T>(about: string, fallback: string, parse: (text: string, flag: string) => T): Option<T> => ({
+    placeholder: "A,B",
+    about: `${about} (default ${fallback})`,
+    read: (texts, flag) => parse(texts.at(-1) ?? fallback, flag),
+  }),
+
+  named: <T>(name: string, one: Option<T>): Option<T> => ({ ...one, name }),
 
   /** A program with this option prints the command that repeats its run. */
   seed: (): Option<number> => ({
-    ...single<number, number>("SEED", "", randomInt(1, 1_000_000), wholeNumber(0, 2 ** 32)),
+    ...single<number, number>("SEED", "", randomInt(1, 1_000_000), numberIn(0, 2 ** 32)),
     about: "the seed of all random choices (default: a new one)",
   }),
 
@@ -105,7 +121,7 @@ export function readOptions<O extends Options>(
   args: readonly string[],
   allowPositionals = false,
 ): { readonly values: Values<O>; readonly operands: readonly string[] } {
-  const entries = Object.entries(options).map(([key, one]) => ({ key, flag: flagOf(key), one }));
+  const entries = Object.entries(options).map(([key, one]) => ({ key, flag: flagOf(one.name ?? key), one }));
   const config = Object.fromEntries(
     entries.map(({ flag, one }) => [
       flag.slice(2),

@@ -1,4 +1,4 @@
-// The command-line frame of the checks, the simulator and the mutant runners.
+// The command-line frame of the checks, the benchmarks, the simulator and the mutant runners.
 import { closeEverything } from "./open-things.js";
 import { ProgramError, UsageError, flagOf, readOptions } from "./options.js";
 import type { Options, Values } from "./options.js";
@@ -12,6 +12,8 @@ export interface Program<O extends Options> {
   readonly options: O;
   /** The operands as the usage line shows them. If this is absent, operands are rejected. */
   readonly operands?: string;
+  /** The exit codes as the help text lists them, if they are not those of a check. */
+  readonly exitCodes?: string;
   /** Resolves with whether the check passed, or with an exit code. */
   run(values: Values<O>, operands: readonly string[]): Promise<boolean | number>;
 }
@@ -37,7 +39,9 @@ export async function runProgram<O extends Options>(
       return 0;
     }
     const { operands, values } = readOptions(program.options, args, program.operands !== undefined);
-    if (program.options["seed"]?.placeholder === "SEED") log(`again: ${commandOf(program.name, values)}`);
+    const given = Object.entries(values).map(([key, value]) => [program.options[key]?.name ?? key, value]);
+    if (program.options["seed"]?.placeholder === "SEED")
+      log(`again: ${commandOf(program.name, Object.fromEntries(given))}`);
     const result = await program.run(values, operands);
     return typeof result === "number" ? result : Number(!result);
   } catch (error) {
@@ -50,13 +54,13 @@ export async function runProgram<O extends Options>(
   }
 }
 
-function helpOf<O extends Options>({ about, name, operands, options }: Program<O>): string {
+function helpOf<O extends Options>({ about, exitCodes, name, operands, options }: Program<O>): string {
   const rows = Object.entries(options).map(
-    ([key, one]) => `  ${`${flagOf(key)} ${one.placeholder ?? ""}`.padEnd(20)}${one.about}`,
+    ([key, one]) => `  ${`${flagOf(one.name ?? key)} ${one.placeholder ?? ""}`.padEnd(19)} ${one.about}`,
   );
   const tail = [rows.length > 0 ? "[OPTIONS]" : "", operands ?? ""].join(" ").trim();
   const usage = `usage: npm run ${name}${tail === "" ? "" : ` -- ${tail}`}`;
-  const codes = `Exit codes: 0 passed, 1 failed, 2 wrong usage, ${EXIT_SKIPPED} skipped.`;
+  const codes = `Exit codes: ${exitCodes ?? `0 passed, 1 failed, 2 wrong usage, ${EXIT_SKIPPED} skipped`}.`;
   return [usage, about, rows.join("\n"), codes].filter((part) => part !== "").join("\n\n");
 }
 

@@ -3,34 +3,32 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
-import { runCommand } from "@raftkv/bench/command";
-import { integer, names, parseValues } from "@raftkv/bench/options";
+import { runCommand, someOf } from "@raftkv/bench/command";
 import { addressesOf, withFolder, withSide } from "@raftkv/bench/running";
 import { raftkvByCommand, THIS_BUILD } from "@raftkv/bench/sides/raftkv";
 import { ApiServer, missingApiServer } from "@raftkv/bench/kubernetes/api-server";
+import { option } from "@raftkv/kit";
+import type { Values } from "@raftkv/kit";
 import { checkAcceptance } from "./contrib/acceptance.js";
 import { OWN_NAMESPACES, missingSandbox } from "./contrib/sandbox.js";
 import { runScenario } from "@raftkv/bench/kubernetes/scenario";
 
-const PARTS = ["store", "manifests", "pods"];
 const SANDBOX_MAIN = fileURLToPath(new URL("contrib/sandbox-main.js", import.meta.url));
 
-const HELP = `Usage: npm run check kubernetes -- [options]
-
-The check has three parts. The first two need a kube-apiserver, and the third needs root on Linux. A part that lacks
+const ABOUT = `The check has three parts. The first two need a kube-apiserver, and the third needs root on Linux. A part that lacks
 what it needs is skipped.
 
   store      runs the kube-apiserver on three fresh nodes, and checks its watches, lists, contended updates, expiry
              and compaction
   manifests  gives it contrib/kubernetes, under strict field validation and the restricted Pod Security level
   pods       runs the commands and probes of contrib/kubernetes and of the compose file in Linux namespaces, through
-             a rolling restart, a lost volume, a backup and a restore. No kubelet or container engine takes part
+             a rolling restart, a lost volume, a backup and a restore. No kubelet or container engine takes part`;
 
-  --only PARTS           the parts to run, separated by commas              all
-  --kube-apiserver FILE  the program                                        the one on the PATH
-  --size N               ConfigMaps to create; the other steps scale along  1000
-  --help
-`;
+const OPTIONS = {
+  only: someOf("the parts to run", ["store", "manifests", "pods"]),
+  kubeApiserver: option.text("the program", "kube-apiserver"),
+  size: option.integer("ConfigMaps to create; the other steps scale along", 1_000, 1, 100_000),
+};
 
 function onStep(title: string, seconds: number): void {
   process.stdout.write(`ok  ${title} (${seconds.toFixed(1)} s)\n`);
@@ -65,16 +63,10 @@ async function runPods(signal: AbortSignal): Promise<void> {
   });
 }
 
-async function main(args: readonly string[], signal: AbortSignal): Promise<number> {
-  const values = parseValues(args, { texts: ["only", "kube-apiserver", "size"], flags: [] });
-  if (values === null) {
-    process.stdout.write(HELP);
-    return 0;
-  }
-  const parts = names("only", values["only"] ?? PARTS.join(","), PARTS);
-  const size = integer("size", values["size"] ?? "1000", 1, 100_000);
+async function main(values: Values<typeof OPTIONS>, signal: AbortSignal): Promise<number> {
+  const { only: parts, kubeApiserver, size } = values;
   if (parts.includes("store") || parts.includes("manifests"))
-    await withApiServer(values["kube-apiserver"] ?? "kube-apiserver", signal, async (api) => {
+    await withApiServer(kubeApiserver, signal, async (api) => {
       if (parts.includes("store")) await runScenario(api, { size, onStep });
       if (!parts.includes("manifests")) return;
       const startMs = performance.now();
@@ -85,4 +77,4 @@ async function main(args: readonly string[], signal: AbortSignal): Promise<numbe
   return 0;
 }
 
-await runCommand(HELP, (signal) => main(process.argv.slice(2), signal));
+await runCommand({ name: "check kubernetes", about: ABOUT, options: OPTIONS, run: main });
