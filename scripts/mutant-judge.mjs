@@ -14,7 +14,7 @@ import {
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { marksOf } from "./suite/marks.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -30,9 +30,11 @@ export class MutantError extends Error {
 /**
  * The order of each package's tests, for a mutant that names none and survives its known killer. Mocha stops at the
  * first failure, so the tests in the mutated file's folder run first, followed by `first`, the rest, and `last`.
- * `histories` is an extra program that exits with a non-zero code if it catches the mutant.
+ * `histories` is an extra program that exits with a non-zero code if it catches the mutant. A package with a
+ * `simulator` has that module hunt such a mutant instead.
  */
 export const SUITES = {
+  raft: { simulator: "../packages/raft/dist-test/sim/hunt.js", histories: null },
   store: {
     first: ["store", "direct-writes", "checkpoint/checkpoint", "read/ranges", "collection/collection"],
     last: ["histories", "power-loss", "contents"],
@@ -104,17 +106,17 @@ export function missingTests(name, mutants) {
 
 /**
  * Tries the mutants, `jobs` at a time, and resolves with their verdicts `{ mutant, test, killer, histories }` in order.
- * `test` is the first failing test or null, and `killer` is the name of its file, if known. `histories` is whether the
+ * `test` is the first failing test or seed, or null, and `killer` is the name of its file, if known. `histories` is whether the
  * histories caught the mutant, or null if they did not run. They run if no test failed, or with `allHistories`.
  * @throws {MutantError} a mutant does not apply or compile, or the tests that it names also fail without it.
  */
-export async function judge(name, mutants, { jobs, allHistories = false, onVerdict = () => undefined }) {
+export async function judge(name, mutants, { jobs, onVerdict = () => undefined, ...search }) {
   await demandSoundTests(name, mutants);
   const verdicts = [];
   let next = 0;
   const work = async () => {
     for (let i = next++; i < mutants.length; i = next++) {
-      verdicts[i] = await tryMutant(name, mutants[i], allHistories);
+      verdicts[i] = await tryMutant(name, mutants[i], search);
       onVerdict(verdicts[i]);
     }
   };
@@ -131,9 +133,14 @@ async function demandSoundTests(name, mutants) {
   if (failing !== null) throw new MutantError(`this fails without any mutant: ${failing.test}`);
 }
 
-function tryMutant(name, mutant, allHistories) {
+function tryMutant(name, mutant, { allHistories = false, seeds }) {
   const suite = SUITES[name];
   return inCopy(name, mutant, async (folder) => {
+    if (suite.simulator !== undefined && mutant.tests === undefined) {
+      const { hunt } = await import(suite.simulator);
+      const test = await hunt(`${pathToFileURL(folder).href}/dist/`, mutant.file, seeds);
+      return { mutant, test, killer: null, histories: null };
+    }
     let failing = null;
     for (const tests of roundsOf(mutant, suite, testsIn(folder), killersOf(name)))
       failing ??= await failingTest(folder, tests);
@@ -144,7 +151,7 @@ function tryMutant(name, mutant, allHistories) {
 }
 
 /** Calls `use` with the folder of a compiled copy of the package, broken by `mutant` unless that is null. */
-async function inCopy(name, mutant, use) {
+export async function inCopy(name, mutant, use) {
   const top = realpathSync(mkdtempSync(join(tmpdir(), `raftkv-${name}-mutant-`)));
   try {
     const folder = copyPackage(name, top);

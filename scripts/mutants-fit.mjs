@@ -12,18 +12,6 @@ async function ofPackage(name) {
   return { name, count: mutants.length, problems: [...misfits(name, mutants), ...missing] };
 }
 
-async function ofRaft() {
-  const { MUTANTS } = await load("packages/raft/dist-test/sim/mutants/table.js");
-  const { SOURCES } = await load("packages/raft/dist-test/sim/mutants/build.js");
-  const problems = MUTANTS.flatMap((mutant) => {
-    const { package: folder, within } = SOURCES[mutant.target];
-    const misfit = misfitOf(mutant, fileURLToPath(fromRoot(`${folder}/src/${within}/${mutant.file}`)));
-    const missing = mutant.tests.filter((test) => !existsSync(fromRoot(`${folder}/dist-test/${test}`)));
-    return [misfit ?? [], missing.map((test) => `"${mutant.says}": there is no test file ${test}`)].flat();
-  });
-  return { name: "raft", count: MUTANTS.length, problems };
-}
-
 async function ofControls() {
   const named = [
     ...(await load("tests/jepsen-lite/dist/run/controls/controls.js")).BROKEN_BUILDS.map(({ name, run }) => [
@@ -73,7 +61,7 @@ async function ofWhole() {
 }
 
 export async function allMisfits() {
-  const lists = await Promise.all([ofRaft(), ...Object.keys(SUITES).map(ofPackage), ofWhole(), ofControls()]);
+  const lists = await Promise.all([...Object.keys(SUITES).map(ofPackage), ofWhole(), ofControls()]);
   return {
     lists,
     problems: lists.flatMap(({ name, problems }) => problems.map((text) => `${name}: ${text}`)),

@@ -1,5 +1,11 @@
+import { pathToFileURL } from "node:url";
 import { expect } from "chai";
-import { judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
+import { parseOptions, replayLine } from "../packages/raft/dist-test/sim/arguments.js";
+import { loadCore } from "../packages/raft/dist-test/sim/core.js";
+import { NO_OVERRIDES } from "../packages/raft/dist-test/sim/parameters.js";
+import { shrink } from "../packages/raft/dist-test/sim/shrink.js";
+import { simulate } from "../packages/raft/dist-test/sim/simulation.js";
+import { MutantError, inCopy, judge, misfits, mutantsOf, roundsOf, withKillers } from "./mutant-judge.mjs";
 import { allMisfits, patchMisfits } from "./mutants-fit.mjs";
 
 /** `npm run mutants fsm` tries the whole list. */
@@ -17,6 +23,22 @@ describe("The mutants", () => {
       { says: "twice", file: "index.ts", original: "export" },
     ];
     expect(misfits("fsm", changes)).to.have.length(3);
+  });
+
+  it("are an error when they do not apply, or do not compile", async () => {
+    for (const [original, what] of [
+      ["no such line", "occurs 0 times"],
+      ["return advanceCommit(state, index);", "does not compile"],
+    ]) {
+      const mutant = { says: what, file: "core/commit.ts", original, replacement: "return 7;" };
+      const error = await inCopy("raft", mutant, () => null).catch((thrown) => thrown);
+      expect(error).to.be.instanceOf(MutantError);
+      expect(error.message).to.contain(what);
+    }
+  });
+
+  it("of the node include the rule of the log that it upholds", async () => {
+    expect((await mutantsOf("node")).map(({ rule }) => rule)).to.include("W12");
   });
 
   it("of the simulator do not fit when their file is gone, or an earlier patch has taken their text", async () => {
@@ -73,5 +95,41 @@ describe("The tests of the state machine", () => {
       expect([test === null, histories], mutant.says).to.deep.equal([false, true]);
     }
     expect(verdicts).to.have.length(SHORT_LIST.length);
+  });
+});
+
+describe("The simulator of the core", () => {
+  const OLD_ENTRIES = "entries of earlier terms are committed by counting (figure 8)";
+  const mutantThat = async (says) => (await mutantsOf("raft")).find((mutant) => mutant.says === says);
+
+  // The first few seeds kill these, each through a different check.
+  for (const [says, seeds] of [
+    ["entries are acknowledged before they are on disk", 100],
+    [OLD_ENTRIES, 100],
+    ["a lease ends after the others are free to elect another", 100],
+    ["an append counts as durable as soon as it is written", 60],
+    ["a segment's name is not on disk when its first record is acknowledged", 60],
+  ]) {
+    it(`notices that ${says}`, async () => {
+      const [{ test }] = await judge("raft", [await mutantThat(says)], { jobs: 1, seeds });
+      expect(test).to.match(/^seed /);
+    });
+  }
+
+  it("fails on a mutant with a smaller version of itself that runs again", async () => {
+    const core = await inCopy("raft", await mutantThat(OLD_ENTRIES), (folder) =>
+      loadCore(pathToFileURL(`${folder}/dist/core/index.js`).href),
+    );
+    let failing = await simulate(core, 1, NO_OVERRIDES);
+    while (failing.failure === null && failing.seed < 50)
+      failing = await simulate(core, failing.seed + 1, NO_OVERRIDES);
+    expect(failing.failure?.what).to.contain("(R9)");
+    const smaller = await shrink(core, failing, NO_OVERRIDES);
+    expect(smaller.outcome.failure?.what).to.equal(failing.failure.what);
+    expect(smaller.outcome.steps).to.be.at.most(failing.steps);
+    const { seeds, overrides } = parseOptions(
+      replayLine(failing.seed, smaller.overrides).split(" ").slice(4),
+    );
+    expect(await simulate(core, seeds.from, overrides)).to.deep.equal(smaller.outcome);
   });
 });

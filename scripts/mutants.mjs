@@ -1,17 +1,21 @@
-// `npm run mutants NAME`, for every package except raft, whose mutants run against the simulator.
+// `npm run mutants NAME`, for the mutants of a package.
 import { availableParallelism } from "node:os";
 import { ProgramError, UsageError, option, runProgram } from "../tests/kit/dist/index.js";
 import { MutantError, judge, misfits, mutantsOf, recordKillers } from "./mutant-judge.mjs";
 
 const OPTIONS = {
-  only: option.list("only the mutants of these rules, or with this text in their descriptions", []),
+  only: option.list(
+    "only the mutants of these rules, or with this text in their descriptions, or below this path",
+    [],
+  ),
   jobs: option.integer("mutants at a time", availableParallelism()),
+  seeds: option.integer("the most seeds that raft's simulator tries on a mutant", 4_000, 1, 1_000_000),
   table: option.flag("print a table of what caught each mutant"),
   record: option.flag("write each mutant's killer to test/mutants/killers.json, so that it is tried first"),
 };
 
 export function mutants(name, args) {
-  const about = `Breaks the rules of packages/${name} one by one in a copy of its source. Fails unless its tests catch each one.
+  const about = `Breaks the rules of packages/${name} one by one in a copy of its source. Fails unless each one is caught.
 Exits with 3 if a mutant does not apply or compile.`;
   return runProgram(
     { name: `mutants ${name}`, about, options: OPTIONS, run: (values) => run(name, values) },
@@ -19,15 +23,16 @@ Exits with 3 if a mutant does not apply or compile.`;
   );
 }
 
-async function run(name, { jobs, only, record, table: withTable }) {
+async function run(name, { jobs, only, record, seeds, table: withTable }) {
   const chosen = (await mutantsOf(name)).filter(
-    ({ rule, says }) => only.length === 0 || only.some((part) => rule === part || says.includes(part)),
+    ({ file, rule, says }) =>
+      only.length === 0 || only.some((part) => rule === part || says.includes(part) || file.startsWith(part)),
   );
   if (chosen.length === 0) throw new UsageError(`--only ${only.join(",")} matches no mutant`);
   const stale = misfits(name, chosen);
   if (stale.length > 0) throw new ProgramError(stale.join("\nerror: "), 3);
   try {
-    const verdicts = await judge(name, chosen, { jobs, allHistories: withTable, onVerdict: tell });
+    const verdicts = await judge(name, chosen, { jobs, seeds, allHistories: withTable, onVerdict: tell });
     if (record) await recordKillers(name, verdicts);
     return report(verdicts, withTable);
   } catch (error) {

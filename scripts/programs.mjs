@@ -48,7 +48,7 @@ export const PROGRAMS = {
     "node-versions": [5, "the tarball installs and runs on each supported Node.js", installing("./package/node-versions.mjs", "checkVersions")],
   },
   mutants: {
-    raft: [12, "the Raft core and the log, against the simulator and the tests", "packages/raft/dist-test/sim/mutants/main.js"],
+    raft: [12, "the Raft core and the log, against the simulator and the tests", mutantsOf("raft")],
     store: [7, "the store", mutantsOf("store")],
     fsm: [2, "the state machine", mutantsOf("fsm")],
     node: [2, "the node", mutantsOf("node")],

@@ -18,11 +18,11 @@ export function mutant(rule: string, says: string, file: string, [original, repl
   return { rule, says, file, original, replacement };
 }
 
-/** Returns a function that makes mutants of one source file, which `tests` must catch. */
+/** Returns a function that makes mutants of one source file, which `tests` must catch if any are named. */
 export function mutantsIn(file: string, ...tests: string[]) {
   return (rule: string, says: string, change: Change): Mutant => ({
     ...mutant(rule, says, file, change),
-    tests,
+    ...(tests.length > 0 ? { tests } : {}),
   });
 }
 

@@ -1,5 +1,6 @@
 import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
+import { AROUND_THE_CORE } from "./around-the-core.js";
 import { AUTH } from "./auth.js";
 import { BETWEEN_MEMBERS } from "./between-members.js";
 import { OUT_OF_STEP } from "./out-of-step.js";
@@ -28,6 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BETWEEN_MEMBERS,
   ...UPKEEP,
   ...AUTH,
+  ...AROUND_THE_CORE,
   ...OUT_OF_STEP,
   opening("S3", "the store stays open after a failed opening, and a second opening cannot lock it", [
     "await closeStore({ isClean: false });",

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect } from "chai";
 import { UsageError } from "@raftkv/kit";
 import { parseOptions, replayLine } from "./arguments.js";
@@ -11,18 +8,10 @@ import { NO_OVERRIDES } from "./parameters.js";
 import { runSeeds } from "./pool.js";
 import { Random } from "./random.js";
 import { Scheduler } from "./scheduler.js";
-import { shrink } from "./shrink.js";
 import { simulate } from "./simulation.js";
 import { Summary } from "./summary.js";
 import { TRACES } from "./traces.js";
-import { buildMutant, MutantError } from "./mutants/build.js";
-import { mutant } from "./mutants/mutant.js";
-import type { Mutant } from "./mutants/mutant.js";
-import { runMutants } from "./mutants/run.js";
-import { MUTANTS } from "./mutants/table.js";
-
-/** Mutants that the first few seeds kill, each through a different check. */
-const SHORT_LIST = ["R1 ack before fsync", "R9 old entries counted", "R19 lease without a margin"];
+import { MUTANTS } from "../mutants/table.js";
 
 describe("the simulator", () => {
   let core: CoreModule;
@@ -80,69 +69,13 @@ describe("the simulator", () => {
 });
 
 describe("a mutant of the core", () => {
-  let folder: string;
-  before(() => {
-    folder = mkdtempSync(join(tmpdir(), "raft-mutant-"));
-  });
-  after(() => rmSync(folder, { recursive: true, force: true }));
-
-  it("is killed for each of a short list of rules", async () => {
-    const mutants = SHORT_LIST.map((name) => MUTANTS.find((candidate) => candidate.name === name) as Mutant);
-    const verdicts = await runMutants(mutants, { seedsMax: 100, jobs: 2, onVerdict: () => undefined });
-    for (const {
-      mutant: { name },
-      killedBy,
-    } of verdicts)
-      expect(killedBy, name).to.not.equal(null);
-  }).timeout(120_000);
-
   it("is there for every rule of the core", () => {
     const rules = new Set(MUTANTS.map(({ rule }) => rule));
     // R25 is about data directories, which the core does not have.
     for (let rule = 1; rule <= 24; rule += 1) expect([...rules]).to.include(`R${rule}`);
     expect([...rules]).to.include("R26");
-    expect(new Set(MUTANTS.map(({ name }) => name)).size).to.equal(MUTANTS.length);
+    expect(new Set(MUTANTS.map(({ says }) => says)).size).to.equal(MUTANTS.length);
   });
-
-  it("fails with a smaller version of itself that runs again", async () => {
-    const broken = MUTANTS.find(({ name }) => name === "R9 old entries counted") as Mutant;
-    const core = await loadCore((await buildMutant(broken, join(folder, "shrunk"))).core);
-    let failing = await simulate(core, 1, NO_OVERRIDES);
-    while (failing.failure === null && failing.seed < 50)
-      failing = await simulate(core, failing.seed + 1, NO_OVERRIDES);
-    expect(failing.failure?.what).to.contain("(R9)");
-    const smaller = await shrink(core, failing, NO_OVERRIDES);
-    expect(smaller.outcome.failure?.what).to.equal(failing.failure?.what);
-    expect(smaller.outcome.steps).to.be.at.most(failing.steps);
-    const { seeds, overrides } = parseOptions(
-      replayLine(failing.seed, smaller.overrides).split(" ").slice(4),
-    );
-    expect(await simulate(core, seeds.from, overrides)).to.deep.equal(smaller.outcome);
-  }).timeout(60_000);
-
-  it("is an error when it does not apply, or does not compile", async () => {
-    const astray = mutant("R1", "astray", "commit.ts", ["no such line", ""], "");
-    await expectMutantError(astray, "stands 0 times");
-    const wrong = mutant(
-      "R9",
-      "wrong",
-      "commit.ts",
-      ["return advanceCommit(state, index);", "return 7;"],
-      "",
-    );
-    await expectMutantError(wrong, "does not compile");
-  }).timeout(20_000);
-
-  async function expectMutantError(broken: Mutant, what: string): Promise<void> {
-    try {
-      await buildMutant(broken, join(folder, broken.name));
-    } catch (error) {
-      expect(error).to.be.instanceOf(MutantError);
-      expect((error as Error).message).to.contain(what);
-      return;
-    }
-    expect.fail(`${broken.name} was built`);
-  }
 });
 
 describe("the simulator's parts", () => {

@@ -1,0 +1,102 @@
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const readIndex = mutantsIn("core/read-index.ts");
+const heartbeat = mutantsIn("core/heartbeat.ts");
+const role = mutantsIn("core/role.ts");
+const readIndexTested = mutantsIn("core/read-index.ts", "core/several-reads");
+const lease = mutantsIn("core/lease.ts");
+const leadershipTransfer = mutantsIn("core/leadership-transfer.ts");
+const leaseTested = mutantsIn("core/lease.ts", "core/lease");
+const election = mutantsIn("core/election.ts");
+
+/** Mutants of the rules for reads and leases (R18 and R19). */
+export const READ_MUTANTS: readonly Mutant[] = [
+  readIndex("R18", "a new leader reads before an entry of its term is committed (etcd #7331)", [
+    "  if (!hasCommittedInTerm(state)) return;\n",
+    "",
+  ]),
+  readIndex("R18", "reads are granted without asking anyone", [
+    "  if (confirmed < round.number) return;",
+    "  if (confirmed < 0) return;",
+  ]),
+  heartbeat("R18", "any heartbeat's answer confirms the newest round", [
+    "if (message.readRound > progress.readRoundAcked) progress.readRoundAcked = message.readRound;",
+    "progress.readRoundAcked = state.leaderReads.lastRound;",
+  ]),
+  readIndex("R18", "a read that came later is granted with the round before", [
+    "  const { leaderReads } = state;\n  const { waiting, waitingForMajority, waitingRemote } = leaderReads;",
+    "  const { leaderReads } = state;\n  if (leaderReads.round !== null && leaderReads.waiting.length > 0) {\n    leaderReads.round = { ...leaderReads.round, local: [...leaderReads.round.local, ...leaderReads.waiting] };\n    leaderReads.waiting = [];\n  }\n  const { waiting, waitingForMajority, waitingRemote } = leaderReads;",
+  ]),
+  readIndex(
+    "R18",
+    "an answer to a read of an earlier life of the follower serves one of this (etcd #20418)",
+    ["  if (message.bootEpoch !== state.options.bootEpoch) return;\n", ""],
+  ),
+  role("R18", "a follower gives a number to two rounds", [
+    "  followerReads.waiting = [];",
+    "  followerReads.waiting = [];\n  followerReads.lastRound = 0;",
+  ]),
+  role("R18", "a round of an earlier leadership is confirmed in a later one", [
+    "  leaderReads.round = null;\n  leaderReads.waiting = [];",
+    "  leaderReads.waiting = [];",
+  ]),
+  readIndexTested(
+    "R18",
+    "plain reads are never answered when they wait together with one that no lease may grant",
+    ["[...waiting, ...waitingForMajority]", "waitingForMajority"],
+  ),
+  lease("R19", "a lease runs from when the answer came (raft-rs #234)", [
+    "  const from = Math.min(sent, state.nowMicros);",
+    "  const from = Math.max(sent, state.nowMicros);",
+  ]),
+  lease("R19", "a lease that has ended is used", [
+    "state.nowMicros < end ? end : null",
+    "state.nowMicros < Infinity ? end : null",
+  ]),
+  lease("R19", "a lease ends after the others are free to elect another", [
+    "(100 - lease.marginPercent)",
+    "(100 + lease.marginPercent)",
+  ]),
+  leadershipTransfer("R19", "a leader goes on reading by its lease while it hands over (etcd raft #166)", [
+    "  state.leaseEnded = true;\n",
+    "",
+  ]),
+  lease("R19", "a paused process answers from a lease that has ended meanwhile", [
+    "  return nowMicros < Math.min(end, grant.leaseEndMicros);",
+    "  return nowMicros >= 0;",
+  ]),
+  lease("R19", "a server that promised to keep its leader votes for another", [
+    "return state.nowMicros !== null && state.nowMicros < state.promisedUntilMicros;",
+    "return state.nowMicros !== null && state.nowMicros < 0 * state.promisedUntilMicros;",
+  ]),
+  lease("R19", "a lease is used before a majority has it in its log", [
+    "  if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return null;\n",
+    "",
+  ]),
+  leaseTested("R19", "what was promised for a shorter timeout makes a lease of the longer one", [
+    "  if (sent <= state.leaseSinceMicros) return null;\n",
+    "  if (sent <= 0) return null;\n",
+  ]),
+  leaseTested(
+    "R19",
+    "a member that has other figures in its log is taken to promise by those of the leader",
+    ["Math.max(log.configurationIndex, log.lastTermFrom) ?", "Math.max(0 * log.configurationIndex, 0) ?"],
+  ),
+  leaseTested(
+    "R19",
+    "a lease that was switched off, or has other voters now, still answers what it granted",
+    [
+      "  if (end === null || grant.term !== state.currentTerm) return false;\n  return nowMicros < Math.min(end, grant.leaseEndMicros);",
+      '  if (end !== null) return nowMicros < Math.min(end, grant.leaseEndMicros);\n  return state.role === "leader" && !state.leaseEnded && grant.term === state.currentTerm && nowMicros < grant.leaseEndMicros;',
+    ],
+  ),
+  election(
+    "R19",
+    "a promise is forgotten when something else has brought the server into the candidate's term",
+    [
+      "const mayVote = free && (!bound || state.votedFor === message.from);",
+      "const mayVote = free && (!bound || state.currentTerm > 0);",
+    ],
+  ),
+];
