@@ -7,7 +7,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { ListenError, exitCodeOf, parseNodeOptions, startNode } from "@raftkv/node";
 import type { NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import { pemFile } from "./support/certificates.js";
+import { pemFile } from "@raftkv/kit";
 
 const NOT_YET = 69;
 

@@ -1,6 +1,8 @@
 // This entry point does not load the node, so that unit tests stay cheap. Clusters come from `@raftkv/kit/cluster`.
 export { atExit } from "./at-exit.js";
+export { pemFile } from "./certificates.js";
 export { temporaryDirectory } from "./directory.js";
+export { codeOf, failure } from "./failure.js";
 export { httpGet } from "./http.js";
 export { metricOf } from "./metric.js";
 export { mutant, mutantsIn, noticedBy } from "./mutant.js";

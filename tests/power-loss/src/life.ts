@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { metricOf } from "@raftkv/kit";
@@ -280,10 +281,4 @@ const contents = ({ stateHash, stateHashIndex }: NodeStatus): string => `${state
 
 function describe({ hash, hashRevision, name, stateHash, stateHashIndex }: NodeStatus): string {
   return `${name} at index ${stateHashIndex} shows revision ${hashRevision}, contents ${hash}, with the state ${stateHash}`;
-}
-
-function delay(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms);
-  });
 }

@@ -1,8 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { itLong, temporaryDirectory, until } from "@raftkv/kit";
+import { itLong, pemFile, temporaryDirectory, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { startLine } from "../../dist/output/member-start.js";
@@ -10,10 +9,6 @@ import type { Tls } from "../../dist/connect/tls.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
 import { PATIENT_NODES } from "../support/process.js";
-
-function pemFile(name: string): string {
-  return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
-}
 
 const CACERT = ["--cacert", pemFile("ca")];
 const OWN = ["--cert", pemFile("client"), "--key", pemFile("client-key")];

@@ -1,21 +1,12 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
-
-async function failure(start: Promise<unknown>): Promise<Error & { readonly code: string }> {
-  try {
-    await start;
-  } catch (error) {
-    return error as Error & { readonly code: string };
-  }
-  throw new Error("it started");
-}
 
 describe("who a node is (R25)", () => {
   let nodes: LocalNodes;

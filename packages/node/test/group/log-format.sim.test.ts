@@ -2,7 +2,7 @@ import { LOG_FORMAT } from "@raftkv/fsm";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../support/code-of.js";
+import { codeOf } from "@raftkv/kit";
 import { putMany } from "../support/simulated.js";
 
 const settings = { hashCheckIntervalMs: 100, hashCheckPercent: 100 };

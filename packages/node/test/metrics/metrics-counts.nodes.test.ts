@@ -1,10 +1,9 @@
 import { expect } from "chai";
 import { compare, get, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { codeOf } from "../support/code-of.js";
 import { ask } from "../support/http.js";
 
 /** `name{labels}` -> value, without the label of the node. */

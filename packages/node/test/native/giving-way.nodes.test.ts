@@ -3,14 +3,10 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import type { Socket } from "node:net";
 import { connect as connectSecurely } from "node:tls";
-import { fileURLToPath } from "node:url";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-
-function pemFile(name: string): string {
-  return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
-}
+import { pemFile } from "@raftkv/kit";
 
 describe("a connection to a node with TLS that gives way to a newer one (C7)", () => {
   let cluster: LocalNodes;

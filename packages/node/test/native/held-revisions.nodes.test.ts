@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import { CompactedError } from "@raftkv/store";
 import type { HeldRevision, RangeList, Store } from "@raftkv/store";
+import { codeOf } from "@raftkv/kit";
 import { HeldRevisions } from "../../dist/native/reads/held-revisions.js";
-import { codeOf } from "../support/code-of.js";
 
 const RANGE = { start: Buffer.alloc(0), end: null };
 const SECOND_MS = 1_000;

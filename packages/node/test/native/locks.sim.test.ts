@@ -1,6 +1,6 @@
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../support/code-of.js";
+import { codeOf } from "@raftkv/kit";
 
 const BRIEF = { timeoutMs: 1_000 };
 

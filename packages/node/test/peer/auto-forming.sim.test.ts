@@ -1,9 +1,8 @@
-import { byTier, until } from "@raftkv/kit";
+import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { AMPLE_MS, AUTO, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
-import { codeOf } from "../support/code-of.js";
 
 const OPTIONS = { settings: AUTO };
 

@@ -2,7 +2,7 @@ import type { Client } from "@raftkv/client";
 import { PEER_PORT, simulate } from "@raftkv/kit/sim";
 import type { Machine, SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../support/code-of.js";
+import { codeOf } from "@raftkv/kit";
 import { expectEqual } from "../support/simulated.js";
 
 type Moves = Readonly<Record<string, Machine>>;

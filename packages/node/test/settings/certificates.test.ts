@@ -12,9 +12,10 @@ import { join } from "node:path";
 import { parseNodeOptions } from "@raftkv/node";
 import type { RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
+import { pemFile } from "@raftkv/kit";
 import type { Logger } from "../../dist/log-lines/logger.js";
 import { LiveCertificates } from "../../dist/net/tls/live-certificates.js";
-import { CLIENT_MUTUAL_TLS, CLIENT_TLS, pemFile } from "../support/certificates.js";
+import { CLIENT_MUTUAL_TLS, CLIENT_TLS } from "../support/certificates.js";
 
 const CHECK_MS = 1_000;
 const EXPIRED_MS = Date.UTC(2021, 0, 1);

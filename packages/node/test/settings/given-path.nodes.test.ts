@@ -4,8 +4,8 @@ import { join, resolve } from "node:path";
 import { planCluster } from "@raftkv/kit/cluster";
 import { ConfigurationError, checkStart, formatHostPort, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
+import { pemFile } from "@raftkv/kit";
 import { directoryPath } from "../../dist/settings/given-path.js";
-import { pemFile } from "../support/certificates.js";
 
 const NODE = { name: "n1", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
 

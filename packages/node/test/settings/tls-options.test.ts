@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { ConfigurationError, checkStart, freePorts, parseNodeOptions } from "@raftkv/node";
 import type { NodeOptions, RawNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
-import { CLIENT_MUTUAL_TLS, CLIENT_TLS, PEER_TLS, pemFile } from "../support/certificates.js";
+import { pemFile } from "@raftkv/kit";
+import { CLIENT_MUTUAL_TLS, CLIENT_TLS, PEER_TLS } from "../support/certificates.js";
 
 const RAW: RawNodeOptions = {
   name: "n1",

@@ -1,12 +1,7 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import type { TLSSocket } from "node:tls";
-import { fileURLToPath } from "node:url";
-
-/** Where one of the test's certificates or keys is; what each is for stands in make.sh beside them. */
-export function pemFile(name: string): string {
-  return fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
-}
+import { pemFile } from "@raftkv/kit";
 
 /** Settings of a node whose client address speaks TLS. */
 export const CLIENT_TLS = { certFile: pemFile("server"), keyFile: pemFile("server-key") };

@@ -8,7 +8,7 @@ import {
   WalPoisonedError,
 } from "raft-ts";
 import type { LogWriter, WalEvent } from "raft-ts";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { KEEP_ALL, LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
 import type { CrashPlan } from "./simulated-disk.js";
 import {
@@ -19,7 +19,6 @@ import {
   DIR,
   entries,
   entry,
-  failure,
   GROUP,
   hardState,
   names,

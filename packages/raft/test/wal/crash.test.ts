@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { WalCorruptError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { LOSE_ALL, SECTOR_BYTES, SimulatedDisk, systemError } from "./simulated-disk.js";
-import { batch, commit, DIR, durable, entries, entry, failure, names, openLog, readAll } from "./support.js";
+import { batch, commit, DIR, durable, entries, entry, names, openLog, readAll } from "./support.js";
 
 const SEGMENT_BYTES = 4096;
 

@@ -1,21 +1,9 @@
 import { expect } from "chai";
 import { logIndex, WalClosedError, WalPoisonedError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { SimulatedDisk, systemError } from "./simulated-disk.js";
-import {
-  batch,
-  commit,
-  durable,
-  entries,
-  entry,
-  failure,
-  GROUP,
-  names,
-  openLog,
-  readAll,
-  settle,
-} from "./support.js";
+import { batch, commit, durable, entries, entry, GROUP, names, openLog, readAll, settle } from "./support.js";
 
 describe("group commit", () => {
   it("writes and syncs together everything that queued up while the batch before was synced", async () => {

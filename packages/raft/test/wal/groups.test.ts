@@ -1,8 +1,9 @@
 import { expect } from "chai";
 import { groupId, WalCorruptError } from "raft-ts";
 import type { GroupId, LogWriter } from "raft-ts";
+import { failure } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
-import { base, batch, commit, durable, entries, failure, names, openLog, readAll } from "./support.js";
+import { base, batch, commit, durable, entries, names, openLog, readAll } from "./support.js";
 
 const GROUPS = [groupId(1), groupId(2), groupId(3)] as const;
 const [ONE, TWO, THREE] = GROUPS;

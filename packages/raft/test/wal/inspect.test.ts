@@ -1,20 +1,9 @@
 import { expect } from "chai";
 import { inspectLog, WalCorruptError } from "raft-ts";
 import type { FileSystem, InspectedRecord, LogFile, LogWriter } from "raft-ts";
+import { failure } from "@raftkv/kit";
 import { SimulatedDisk } from "./simulated-disk.js";
-import {
-  base,
-  batch,
-  commit,
-  DIR,
-  entries,
-  entry,
-  failure,
-  GROUP,
-  hardState,
-  openLog,
-  settle,
-} from "./support.js";
+import { base, batch, commit, DIR, entries, entry, GROUP, hardState, openLog, settle } from "./support.js";
 
 const SEGMENT_BYTES = 4096;
 

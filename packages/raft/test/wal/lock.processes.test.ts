@@ -6,7 +6,8 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { LogWriter, WalLockedError } from "raft-ts";
-import { batch, commit, entry, failure, names, readAll } from "./support.js";
+import { failure } from "@raftkv/kit";
+import { batch, commit, entry, names, readAll } from "./support.js";
 
 /** Opens the log in another process, appends until it is killed, and says how far it is durable. */
 const HOLDER = `

@@ -1,21 +1,9 @@
 import { expect } from "chai";
 import { LogCompactedError, LogCorruptError, logIndex, LogRangeError, MemtableDisabledError } from "raft-ts";
 import type { LogWriter } from "raft-ts";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { SimulatedDisk } from "./simulated-disk.js";
-import {
-  base,
-  batch,
-  commit,
-  entries,
-  entry,
-  failure,
-  GROUP,
-  names,
-  openLog,
-  readAll,
-  settle,
-} from "./support.js";
+import { base, batch, commit, entries, entry, GROUP, names, openLog, readAll, settle } from "./support.js";
 
 function read(log: LogWriter, from: number, to: number, maxBytes = 1_000_000): ReturnType<LogWriter["read"]> {
   return log.read(GROUP, { from: logIndex(from), to: logIndex(to) }, { maxBytes });

@@ -11,6 +11,7 @@ import {
   WalFormatError,
   WalOptionError,
 } from "raft-ts";
+import { failure } from "@raftkv/kit";
 import { LOSE_ALL, SimulatedDisk } from "./simulated-disk.js";
 import {
   base,
@@ -21,7 +22,6 @@ import {
   durable,
   entries,
   entry,
-  failure,
   GROUP,
   hardState,
   names,

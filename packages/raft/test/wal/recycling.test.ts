@@ -2,7 +2,7 @@ import { readdir, rm } from "node:fs/promises";
 import { expect } from "chai";
 import { inspectLog, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { failure, temporaryDirectory, until } from "@raftkv/kit";
 import { LOSE_ALL, SECTOR_BYTES, SimulatedDisk } from "./simulated-disk.js";
 import {
   base,
@@ -10,7 +10,6 @@ import {
   commit,
   DIR,
   entry,
-  failure,
   GROUP,
   hardState,
   openLog,

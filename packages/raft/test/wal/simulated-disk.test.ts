@@ -1,7 +1,8 @@
 import { expect } from "chai";
 import type { LogFile } from "raft-ts";
+import { failure } from "@raftkv/kit";
 import { KEEP_ALL, LOSE_ALL, SimulatedDisk, systemError } from "./simulated-disk.js";
-import { DIR, failure } from "./support.js";
+import { DIR } from "./support.js";
 
 function write(file: LogFile, bytes: Buffer, position: number): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -102,17 +102,6 @@ export async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** The error that `promise` fails with; fails itself when it does not. */
-export async function failure(promise: Promise<unknown>): Promise<Error> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof Error) return error;
-    throw error;
-  }
-  throw new Error("expected a failure");
-}
-
 /** A small generator with a seed, so that a failing run can be repeated. */
 export function random(seed: number): (below: number) => number {
   let state = (seed * 2 + 1) >>> 0;

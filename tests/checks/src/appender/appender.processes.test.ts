@@ -1,20 +1,10 @@
-import { RaftKvError, connect, put } from "@raftkv/client";
-import type { Appender, Client, ErrorCode } from "@raftkv/client";
+import { connect, put } from "@raftkv/client";
+import type { Appender, Client } from "@raftkv/client";
 import { expect } from "chai";
-import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
+import { PATIENCE_MS, codeOf, itLong, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { SlowLink } from "@raftkv/kit/harness/slow-link";
-
-async function codeOf(promise: Promise<unknown>): Promise<ErrorCode | null> {
-  try {
-    await promise;
-    return null;
-  } catch (error) {
-    if (error instanceof RaftKvError) return error.code;
-    throw error;
-  }
-}
+import { slowLink } from "./slow-link.js";
 
 /** Returns every value that `key` has had, in order. */
 async function valuesOf(client: Client, key: string): Promise<string[]> {
@@ -61,9 +51,9 @@ describe("an appender at a real cluster (C3, C4)", () => {
     const appended = numbers(20).map((i) => codeOf(appender.append([put("during", i)])));
     await appender.close();
     const codes = await Promise.all(appended);
-    const done = codes.filter((code) => code === null).length;
+    const done = codes.filter((code) => code === "none").length;
     expect(codes).to.deep.equal([
-      ...Array<null>(done).fill(null),
+      ...Array<string>(done).fill("none"),
       ...Array<string>(20 - done).fill("CLOSED"),
     ]);
     expect(await valuesOf(client, "during")).to.deep.equal(numbers(done));
@@ -137,7 +127,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
   });
 
   it("a pipeline of 8 has 8 batches under way, over a connection on which nothing comes back for a while", async () => {
-    const link = await SlowLink.to(cluster.endpoint((await cluster.leader()).name), 5);
+    const link = await slowLink(cluster.endpoint((await cluster.leader()).name), 5);
     const slow = await connect({
       endpoints: [link.address],
       silenceTimeoutMs: PATIENCE_MS,
@@ -146,7 +136,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
     try {
       const appender: Appender = slow.appender({ pipelineSize: 8 });
       await appender.append([put("pipeline", "0")]);
-      link.hold();
+      link.hold(true);
       const accepted: number[] = [];
       const appended = numbers(12).map(async (i) => {
         await appender.append([put("pipeline", String(Number(i) + 1))], () => {});
@@ -154,7 +144,7 @@ describe("an appender at a real cluster (C3, C4)", () => {
       });
       await Promise.all(appended.slice(0, 8));
       expect(accepted).to.deep.equal(numbers(8).map(Number));
-      link.release();
+      link.hold(false);
       await Promise.all(appended);
       await appender.close();
       expect(await valuesOf(client, "pipeline")).to.deep.equal(numbers(13));
@@ -169,7 +159,13 @@ describe("an appender at a real cluster (C3, C4)", () => {
     const codes = await Promise.all(
       numbers(10).map((i) => codeOf(appender.append([put("slip", i, i === "3" ? { lease: 999_999 } : {})]))),
     );
-    expect(codes).to.deep.equal([null, null, null, "LEASE_NOT_FOUND", ...Array<string>(6).fill("CLOSED")]);
+    expect(codes).to.deep.equal([
+      "none",
+      "none",
+      "none",
+      "LEASE_NOT_FOUND",
+      ...Array<string>(6).fill("CLOSED"),
+    ]);
     expect(await valuesOf(client, "slip")).to.deep.equal(numbers(3));
   });
 

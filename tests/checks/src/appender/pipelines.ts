@@ -1,7 +1,7 @@
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
-import { SlowLink } from "@raftkv/kit/harness/slow-link";
+import { slowLink } from "./slow-link.js";
 
 const VALUE = "v".repeat(64);
 
@@ -30,7 +30,7 @@ export async function comparePipelines(
   const wrong: string[] = [];
   const runs: PipelineFigures[] = [];
   try {
-    const link = await SlowLink.to(cluster.endpoint((await cluster.leader()).name), options.delayMs);
+    const link = await slowLink(cluster.endpoint((await cluster.leader()).name), options.delayMs);
     const client = await connect({ endpoints: [link.address] });
     try {
       for (let round = 1; round <= options.rounds; round += 1) {

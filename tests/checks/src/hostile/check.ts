@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { metricOf } from "@raftkv/kit";
 import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
@@ -178,8 +179,4 @@ function rssOf(pid: number): number {
   } catch {
     return 0;
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

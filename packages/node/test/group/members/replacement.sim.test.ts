@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { DATA_DIR, File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -12,7 +12,6 @@ import {
   probe,
   restartEmpty,
 } from "../../support/auto-cluster.js";
-import { codeOf } from "../../support/code-of.js";
 
 const OPTIONS = { settings: AUTO };
 

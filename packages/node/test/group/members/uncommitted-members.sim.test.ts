@@ -1,9 +1,8 @@
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { PEER_PORT, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../../support/code-of.js";
 
 /** Nothing commits while the followers' logs are held, so any deadline shows the same. */
 const SHORT = { timeoutMs: 300 };

@@ -1,7 +1,6 @@
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../../support/code-of.js";
 
 const KEEP_MS = 300;
 

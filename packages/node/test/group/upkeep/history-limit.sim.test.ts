@@ -1,8 +1,7 @@
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { codeOf } from "../../support/code-of.js";
 
 async function setLimit(cluster: SimulatedCluster, name: string, keep: string): Promise<unknown> {
   return until(`${name} sets the limit to ${keep}`, async () => {

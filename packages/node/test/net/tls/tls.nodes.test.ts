@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RaftKvError, connect } from "@raftkv/client";
 import type { ConnectOptions } from "@raftkv/client";
-import { metricOf, until } from "@raftkv/kit";
+import { metricOf, pemFile, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { parseNodeOptions } from "@raftkv/node";
@@ -11,7 +11,7 @@ import { expect } from "chai";
 import type { Logger } from "../../../dist/log-lines/logger.js";
 import { LaneConnection } from "../../../dist/peer/lane.js";
 import { LiveCertificates } from "../../../dist/net/tls/live-certificates.js";
-import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely, pemFile } from "../../support/certificates.js";
+import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely } from "../../support/certificates.js";
 
 /** With what `connect` ends. */
 async function refusalOf(options: ConnectOptions): Promise<RaftKvError> {

@@ -1,0 +1,18 @@
+import { Door } from "@raftkv/jepsen-lite/run/network/door";
+import { Link } from "@raftkv/jepsen-lite/run/network/link";
+
+/** Opens a proxy that adds `delayMs` of latency in each direction. While `hold` is on, it queues all traffic. */
+export async function slowLink(target: string, delayMs: number) {
+  const link = new Link(target);
+  const hold = (cut: boolean): void => {
+    link.set("there", { cut, delayMs });
+    link.set("back", { cut, delayMs });
+  };
+  hold(false);
+  const door = await Door.open((inner) => link.take(inner));
+  const close = (): Promise<void> => {
+    link.drop();
+    return door.close();
+  };
+  return { address: door.address, hold, close };
+}
