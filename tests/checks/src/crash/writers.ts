@@ -1,9 +1,10 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { HistoryRecorder } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
-import { RaftKvError, connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
+import { Load } from "@raftkv/jepsen-lite/run/load";
+
+const NAME = "crash";
 
 export interface WritersOptions {
   readonly endpoints: readonly string[];
@@ -21,10 +22,8 @@ export class Writers {
   /** Each writer's pause between two keys. */
   pauseMs = 0;
   readonly #options: WritersOptions;
-  readonly #recorder = new HistoryRecorder();
+  readonly #load: Load;
   readonly #acknowledged = new Map<string, string>();
-  readonly #errors = new Map<string, number>();
-  #clients: Client[] = [];
   #running: Promise<void>[] = [];
   #stopped = false;
   #issued = 0;
@@ -34,6 +33,7 @@ export class Writers {
 
   constructor(options: WritersOptions) {
     this.#options = options;
+    this.#load = new Load(() => options.endpoints, performance.now(), options.timeoutMs);
   }
 
   /** The acknowledged puts, as a map from key to value. */
@@ -42,7 +42,7 @@ export class Writers {
   }
 
   get errors(): ReadonlyMap<string, number> {
-    return this.#errors;
+    return this.#load.errors;
   }
 
   /** The longest time in which no writer got an acknowledgement, including a stall that is still in progress. */
@@ -51,16 +51,15 @@ export class Writers {
   }
 
   history(): KvOperation[] {
-    return this.#recorder.history() as KvOperation[];
+    return this.#load.history() as KvOperation[];
   }
 
   async start(): Promise<void> {
-    const { endpoints, timeoutMs, writers } = this.#options;
-    this.#clients = await Promise.all(
-      Array.from({ length: writers }, () => connect({ endpoints: [...endpoints], timeoutMs })),
+    const clients = await Promise.all(
+      Array.from({ length: this.#options.writers }, () => this.#load.client()),
     );
     this.#lastAckMs = performance.now();
-    this.#running = this.#clients.map((client, writer) => this.#write(client, writer));
+    this.#running = clients.map((client, writer) => this.#write(client, writer));
   }
 
   /** Resolves when `count` puts have been acknowledged in total. Throws if the writers stop making progress. */
@@ -68,7 +67,7 @@ export class Writers {
     while (this.#acknowledged.size < count) {
       const before = this.#acknowledged.size;
       await until(
-        `${count} puts are acknowledged, ${before} are, errors ${JSON.stringify(Object.fromEntries(this.#errors))}`,
+        `${count} puts are acknowledged, ${before} are, errors ${JSON.stringify(Object.fromEntries(this.#load.errors))}`,
         async () => (this.#acknowledged.size > before ? true : null),
         { limitMs: 60_000, everyMs: 5 },
       );
@@ -80,7 +79,7 @@ export class Writers {
     this.#stopped = true;
     await Promise.all(this.#running);
     this.#endedMs = performance.now();
-    await Promise.all(this.#clients.map((client) => client.close()));
+    await this.#load.close();
   }
 
   async #write(client: Client, writer: number): Promise<void> {
@@ -102,48 +101,25 @@ export class Writers {
   }
 
   async #put(client: Client, process: number, key: string, value: string): Promise<boolean> {
-    const id = this.#recorder.call(process, { op: "put", key, value });
-    try {
-      const { revision } = await client.put(key, value);
-      this.#recorder.ok(id, { revision });
-      return true;
-    } catch (error) {
-      this.#failed(id, error);
-      return false;
-    }
+    const answer = await this.#load.ask(NAME, process, { op: "put", key, value }, async () => ({
+      revision: (await client.put(key, value)).revision,
+    }));
+    return answer !== null;
   }
 
   async #delete(client: Client, process: number, key: string): Promise<void> {
-    const id = this.#recorder.call(process, { op: "delete", key });
-    try {
+    await this.#load.ask(NAME, process, { op: "delete", key }, async () => {
       const { revision, deleted } = await client.delete(key);
-      this.#recorder.ok(id, { deleted: deleted === 1, revision });
-    } catch (error) {
-      this.#failed(id, error);
-    }
+      return { deleted: deleted === 1, revision };
+    });
   }
 
   async #get(client: Client, process: number, key: string): Promise<void> {
-    const id = this.#recorder.call(process, { op: "get", key });
-    try {
+    await this.#load.ask(NAME, process, { op: "get", key }, async () => {
       const found = await client.get(key);
-      const { modRevision, createRevision, version } = found ?? {
-        modRevision: null,
-        createRevision: null,
-        version: null,
-      };
-      this.#recorder.ok(id, { value: found?.text() ?? null, modRevision, createRevision, version });
-    } catch (error) {
-      this.#failed(id, error);
-    }
-  }
-
-  #failed(id: number, error: unknown): void {
-    if (!(error instanceof RaftKvError)) throw error;
-    this.#errors.set(error.code, (this.#errors.get(error.code) ?? 0) + 1);
-    // An operation counts as failed only if it certainly had no effect. Otherwise it stays open in the history (C1).
-    if (error.outcomeKnown) this.#recorder.fail(id);
-    else this.#recorder.unknown(id);
+      const { modRevision = null, createRevision = null, version = null } = found ?? {};
+      return { value: found?.text() ?? null, modRevision, createRevision, version };
+    });
   }
 
   #progressed(): void {
