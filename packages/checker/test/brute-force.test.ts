@@ -1,11 +1,11 @@
 import { assert } from "chai";
 import { checkLinearizability, formatHistory, kvModel, registerModel, stringModel } from "@raftkv/checker";
 import type { KvOperation, Operation, RegisterOperation, StringOperation } from "@raftkv/checker";
-import { seed as firstSeed } from "@raftkv/kit";
+import { Random, seed as firstSeed } from "@raftkv/kit";
 import { isLinearizableKv, isLinearizableRegister, isLinearizableString } from "./support/brute-force.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference, Shape } from "./support/generate.js";
-import { Random, replayLine } from "./support/random.js";
+import { replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
 

@@ -1,9 +1,9 @@
 import { assert } from "chai";
 import { HistoryError, HistoryRecorder, formatHistory, parseHistory, validateHistory } from "@raftkv/checker";
 import type { Operation } from "@raftkv/checker";
+import { Random } from "@raftkv/kit";
 import { generate, kvReference, registerReference } from "./support/generate.js";
 import { del, get, put, read, write } from "./support/operations.js";
-import { Random } from "./support/random.js";
 
 const lines = (...records: unknown[]): string => records.map((record) => JSON.stringify(record)).join("\n");
 

@@ -7,9 +7,9 @@ import {
   registerModel,
 } from "@raftkv/checker";
 import type { KvOperation, LinearizabilityResult, Operation, RegisterOperation } from "@raftkv/checker";
-import { itLong, seed as firstSeed } from "@raftkv/kit";
+import { Random, itLong, seed as firstSeed } from "@raftkv/kit";
 import { generate, kvReference, registerReference } from "./support/generate.js";
-import { Random, replayLine } from "./support/random.js";
+import { replayLine } from "./support/random.js";
 
 const shape = { operations: 100_000, processes: 10, keys: 100, unknown: 0.05, fail: 0.02 };
 /** Steps of the model for each operation. A bound on work, not on time: it holds on any machine. */

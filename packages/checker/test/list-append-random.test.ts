@@ -1,7 +1,7 @@
 import { assert } from "chai";
 import { checkListAppend, formatHistory } from "@raftkv/checker";
-import { byTier, seed as firstSeed } from "@raftkv/kit";
-import { Random, replayLine } from "./support/random.js";
+import { Random, byTier, seed as firstSeed } from "@raftkv/kit";
+import { replayLine } from "./support/random.js";
 import { generateTransactions, isStrictSerializable, tamperWithRead } from "./support/transactions.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);

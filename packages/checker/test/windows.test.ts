@@ -1,13 +1,13 @@
 import { assert } from "chai";
 import { describeOperation, kvModel, registerModel, stringModel } from "@raftkv/checker";
 import type { Model, Operation } from "@raftkv/checker";
-import { byTier, seed as firstSeed } from "@raftkv/kit";
+import { Random, byTier, seed as firstSeed } from "@raftkv/kit";
 import { searchPart } from "../dist/decide.js";
 import { cutAt, cutBefore } from "../dist/weaken.js";
 import { windows } from "../dist/windows.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference } from "./support/generate.js";
-import { Random, replayLine } from "./support/random.js";
+import { replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? byTier(100, 500));
 const LIMIT = { steps: 200_000, configurations: 100_000 };

@@ -17,8 +17,8 @@ import {
 import { expect } from "chai";
 import { Packr } from "msgpackr";
 import type { GroupId } from "raft-ts";
+import type { Random } from "@raftkv/kit";
 import { withSeed } from "./support/random.js";
-import type { Random } from "./support/random.js";
 
 const packr = new Packr({ useRecords: false });
 const ROUNDS = 3_000;

@@ -36,7 +36,7 @@ import {
 import type { KeyValue, Txn, TxnResult, WatchEvent } from "@raftkv/protocol";
 import { expect } from "chai";
 import { byTier } from "@raftkv/kit";
-import type { Random } from "./support/random.js";
+import type { Random } from "@raftkv/kit";
 import { withSeed } from "./support/random.js";
 
 const ROUNDS = byTier(4_000, 20_000);

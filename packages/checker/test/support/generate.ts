@@ -1,6 +1,6 @@
 import { HistoryRecorder } from "@raftkv/checker";
 import type { Answer, Invocation, Operation } from "@raftkv/checker";
-import type { Random } from "./random.js";
+import type { Random } from "@raftkv/kit";
 
 export interface Shape {
   readonly operations: number;

@@ -1,6 +1,6 @@
 import { HistoryRecorder } from "@raftkv/checker";
 import type { Element, Step, Transaction } from "@raftkv/checker";
-import type { Random } from "./random.js";
+import type { Random } from "@raftkv/kit";
 
 /**
  * Strict serializability by its definition: tries every order of every choice of transactions of unknown outcome, and runs
