@@ -53,6 +53,11 @@ export const CONTROLS = {
   /** Each batch stores its position in LevelDB, and startup trusts it instead of the checkpoint (S1, S3). */
   "no-checkpoint": [
     {
+      url: store("disk/write-queue.js"),
+      original: "    cut() {",
+      replacement: "put(key, value) { this.#pending().batch.put(key, value); } cut() {",
+    },
+    {
       url: store("store.js"),
       original: "        this.#batchOpen = false;\n",
       replacement: `        this.#batchOpen = false;

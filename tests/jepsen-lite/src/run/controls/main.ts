@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { log, option, runProgram } from "@raftkv/kit";
+import { ProgramError, log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { patchedEnv } from "@raftkv/kit/harness/patches";
 import type { RunVerdict } from "../verdict/verdict.js";
@@ -51,6 +51,9 @@ async function tryPowerLoss(run: PowerLossRun, seed: number, out: string): Promi
   const args = ["--rounds", String(run.rounds), "--seed", String(seed), "--mode", run.mode];
   const said = await finished(POWER_LOSS, [...args, "--control", run.control, "--dir", out], {});
   const [round, wrong] = /^(round \d+): .* LOST\n {2}(.*)$/m.exec(said)?.slice(1) ?? [];
+  // A patch that uses a name which the source has lost crashes the node before its bug can show.
+  if (/\b(?:TypeError|ReferenceError)\b/.test(wrong ?? ""))
+    throw new ProgramError(`the control ${run.control} does not fit the source: ${wrong}`, 3);
   return round === undefined ? null : `${round}: ${wrong}`;
 }
 
