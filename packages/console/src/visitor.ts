@@ -1,8 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { CommandTooLargeError, validateCommand } from "@raftkv/fsm";
 import type { Rights } from "@raftkv/fsm";
 import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
-import { commandLimits, refusalOf } from "@raftkv/node/console";
+import { refusalOf } from "@raftkv/node/console";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Compare, Reply, TxnOp, WireRequest } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
@@ -95,15 +94,6 @@ export class Visitor {
   /** Every change that the page makes depends on what its user has seen. Resolves with false if `compare` fails. */
   commit(compare: Compare, operations: readonly TxnOp[]): Promise<boolean> {
     const command = { kind: "txn", compares: [compare], then: operations, else: [] } as const;
-    try {
-      // The service takes only valid commands.
-      validateCommand(command, commandLimits(this.service.options));
-    } catch (error) {
-      throw new Refusal(
-        error instanceof CommandTooLargeError ? "TOO_LARGE" : "INVALID_ARGUMENT",
-        (error as Error).message,
-      );
-    }
     return new Promise((resolve, reject) => {
       this.connection.write(command, 0, {
         done(result) {

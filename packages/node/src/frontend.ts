@@ -25,13 +25,15 @@ import { Forwarding } from "./service/forward/forwarding.js";
 import { NodeService } from "./service/node-service.js";
 import type { NodeServiceOptions } from "./service/node-service.js";
 import { ReadPath } from "./service/reads/read-path.js";
+import { serviceLimits } from "./service/writes/validate.js";
 import { RootReset } from "./service/root-reset.js";
 import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
-import type { Protocol, Service } from "./service/service.js";
+import type { Protocol } from "./service/service.js";
 import { Activity } from "./service/vitals/activity.js";
 import { VitalsExchange } from "./service/vitals/vitals-exchange.js";
 import { Watches } from "./service/watch/watches.js";
 import { WriteAdmission } from "./service/writes/admission.js";
+import { WriteBudget } from "./service/writes/write-budget.js";
 import type { HostPort } from "./settings/host-port.js";
 import {
   addressLimits,
@@ -70,7 +72,7 @@ export class Frontend {
   readonly admission: WriteAdmission;
   readonly watches: Watches;
   readonly forwarding: Forwarding;
-  readonly service: Service;
+  readonly service: NodeService;
   readonly native: NativeListener;
   readonly vitals: VitalsExchange;
   readonly #activity: Activity;
@@ -98,8 +100,8 @@ export class Frontend {
     const { inflightBytes: bytes, inflightRequests: requests } = address.limits;
     const scheduler = new RequestScheduler({ requests, bytes });
     const readPath = new ReadPath({ waitingMax: limits.frameRequests, serving, whyNot, timings, onFailed });
-    const limitBytes = inflightBytesMax(options);
-    const admission = new WriteAdmission({ limitBytes, group, serving, space: frontend.space });
+    const budget = new WriteBudget(inflightBytesMax(options));
+    const admission = new WriteAdmission({ budget, group, serving, space: frontend.space });
     const watches = new Watches({
       unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
       progressMs: options.watchProgressMs,
@@ -167,8 +169,9 @@ export class Frontend {
       forwarder,
       kept,
       scheduler,
-      unreadBytesMax: unreadBytesMax(options),
-      isCrowded: () => address.isCrowded,
+      budget,
+      commandLimits: serviceLimits(options),
+      isBehind: (unsentBytes) => address.isBehind(unsentBytes),
     });
     this.service = node;
     const { lendTo, protocols = [] } = frontend.parts;

@@ -152,7 +152,6 @@ export class Node implements RunningNode {
         service: () => this.#frontend.service,
         isStopping: () => this.#closing !== null,
         linkTo: (name) => this.#transport.linkTo(name),
-        snapshots: () => this.#servingNow()?.data?.snapshots ?? null,
       }),
       onFailed: (error) => this.fail(error),
     });

@@ -78,6 +78,8 @@ const READS = [
   "keyTimeToLive",
 ];
 const ANSWERS = "raftkv_client_answers_total";
+/** The requests of etcd's API, the console and any further protocol. */
+const SERVED = "raftkv_service_requests_total";
 const REFUSALS = "raftkv_client_refusals_total";
 
 /** Two samples of the same process, from which rates are computed. */
@@ -102,11 +104,16 @@ function perSecond(span: Span | null, read: Read): number | null {
   return span === null ? null : Math.max(0, read(span.now) - read(span.before)) / span.seconds;
 }
 
-const writesOf: Read = ({ metrics }) => metrics?.sum(ANSWERS, "operation", WRITES) ?? 0;
-const readsOf: Read = ({ metrics }) => metrics?.sum(ANSWERS, "operation", READS) ?? 0;
-const errorsOf: Read = ({ metrics }) => {
-  const byCode = metrics?.byLabel(REFUSALS, "code") ?? new Map<string, number>();
-  return [...byCode].reduce((total, [code, count]) => (code === "NOT_LEADER" ? total : total + count), 0);
+const servedOf = ({ metrics }: NodeSample, kind: string): number => metrics?.sum(SERVED, "kind", [kind]) ?? 0;
+const writesOf: Read = (sample) =>
+  (sample.metrics?.sum(ANSWERS, "operation", WRITES) ?? 0) + servedOf(sample, "write");
+const readsOf: Read = (sample) =>
+  (sample.metrics?.sum(ANSWERS, "operation", READS) ?? 0) + servedOf(sample, "read");
+const errorsOf: Read = (sample) => {
+  const byCode = [...(sample.metrics?.byLabel(REFUSALS, "code") ?? [])].filter(
+    ([code]) => code !== "NOT_LEADER",
+  );
+  return byCode.reduce((total, [, count]) => total + count, servedOf(sample, "failed"));
 };
 const recordsOf: Read = ({ metrics }) => metrics?.value("raftkv_stream_records_total") ?? 0;
 const cpuOf: Read = ({ metrics }) => metrics?.value("process_cpu_seconds_total") ?? 0;

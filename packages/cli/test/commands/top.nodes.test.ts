@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { expect } from "chai";
 import type { Client } from "@raftkv/client";
+import { etcdApi } from "@raftkv/etcd";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { until } from "@raftkv/kit";
@@ -221,7 +222,7 @@ describe("raftkv top", () => {
   let cluster: LocalNodes;
   let client: Client;
   before(async () => {
-    cluster = await startCluster();
+    cluster = await startCluster({ parts: { protocols: [etcdApi] } });
     client = await cluster.connect();
   });
 
@@ -260,6 +261,26 @@ describe("raftkv top", () => {
       expect(node.keys).to.be.greaterThan(0);
       expect(node.memoryBytes).to.be.greaterThan(0);
     }
+  });
+
+  it("counts what etcd's clients ask, once each, whichever member they ask", async () => {
+    const { name: leader } = await cluster.settled();
+    const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()), 15_000, null);
+    const before = await sampler.take();
+    const call = async (name: string, path: string) =>
+      (
+        await fetch(`http://${cluster.endpoint(name)}/v3/kv/${path}`, {
+          method: "POST",
+          body: '{"key":"YQ=="}',
+        })
+      ).text();
+    for (const name of [leader, leader === "n3" ? "n2" : "n3"])
+      for (const path of ["put", "range", "range"]) await call(name, path);
+    const after = (await sampler.take()).map((each, at) => ({
+      ...each,
+      atMs: (before[at]?.atMs ?? 0) + 1_000,
+    }));
+    expect(figuresOf(before, after)).to.include({ writesPerSecond: 2, readsPerSecond: 4 });
   });
 
   it("shows a node that is down, with its lag; in a pipe it ends by itself", async () => {

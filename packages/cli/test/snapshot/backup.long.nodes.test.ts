@@ -1,4 +1,4 @@
-import { readFileSync, readdirSync } from "node:fs";
+import { readFileSync, readdirSync, rmSync } from "node:fs";
 import { get } from "node:http";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -211,15 +211,14 @@ describe("a backup of a cluster (R23, S10)", () => {
     await made.restart();
   });
 
-  it("is refused by a witness, to web pages, and without a majority unless a node's own state is asked for", async () => {
+  it("is saved through a witness, and refused to web pages and without a majority unless a node's own state is asked for", async () => {
     const made = await startCluster({ witnesses: 1, settings: { requestTimeoutMs: undefined } });
     const save = (name: string, ...more: readonly string[]) => {
       const file = join(directory(), `of-${name}`);
       return raftkv(["snapshot", "save", file, "--endpoints", made.endpoint(name), ...more]);
     };
-    const witness = await save("n3");
-    expect(witness).to.include({ code: 3 });
-    expect(witness.err).to.contain("witness").and.to.contain("UNAVAILABLE");
+    expect(await save("n3")).to.include({ code: 0 });
+    rmSync(join(directory(), "of-n3"));
     const page = await new Promise((resolve) => {
       const headers = { origin: "http://elsewhere" };
       get(`http://${made.endpoint("n1")}/v1/snapshot`, { headers, agent: false }, (response) => {

@@ -8,14 +8,14 @@ import type { CombinedHandler } from "../net/protocol-handler.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../base/refusals.js";
-import type { GroupSnapshots } from "../group/snapshot/group-snapshots.js";
+import type { NodeService } from "../service/node-service.js";
 import { codeOf, forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
-import { VERSION } from "../base/version.js";
 import { foreignWarning } from "../peer/foreign-members.js";
 import { Reached } from "./reached.js";
 import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
+import { sendSaved } from "./snapshot-response.js";
 import { setHistoryLimit } from "./history-route.js";
 
 const READY_MS = 1_000;
@@ -30,8 +30,7 @@ const METHODS: Readonly<Record<string, readonly string[]>> = {
 export interface HttpRoutesOptions extends StatusSource, ReachedSource {
   readonly authority: Authority;
   readonly metrics: () => Registry;
-  /** Returns null on a witness and while the node is not serving. */
-  readonly snapshots: () => GroupSnapshots | null;
+  readonly service: () => NodeService;
 }
 
 export function httpRoutes(
@@ -236,24 +235,18 @@ async function snapshot(
   const linearizable = url.searchParams.get("consistency") !== "serializable";
   const failed = failureOf(options)?.reason ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
-  const snapshots = options.snapshots();
-  if (reason !== null || snapshots === null) {
+  if (reason !== null || (options.serving()?.data ?? null) === null) {
     json(response, 503, {
       error: reason ?? "this node holds no data: it is a witness, or does not serve yet",
     });
     return;
   }
-  const { clusterId, name } = options.formation.record;
-  const about = {
-    clusterId: clusterId ?? "",
-    node: name,
-    version: VERSION,
-    savedAt: new Date().toISOString(),
-  };
-  const isAllowed = async (): Promise<boolean> =>
-    !isRefused(response, await httpSnapshotRefusal(request, options.authority, options.options));
-  if (await snapshots.save(about, response, isAllowed)) return;
-  json(response, 503, { error: "this node is saving too many snapshots at once: try again later" });
+  let denial: RequestRefusal | null = null;
+  const whyNot = async () =>
+    (denial = await httpSnapshotRefusal(request, options.authority, options.options));
+  const { snapshotIdleMs } = options.options;
+  const refusal = await sendSaved(response, snapshotIdleMs, (take) => options.service().save(take, whyNot));
+  if (refusal !== null && !isRefused(response, denial)) json(response, 503, { error: refusal.message });
 }
 
 /** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */

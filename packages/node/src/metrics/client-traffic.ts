@@ -1,7 +1,7 @@
 import { ERRORS, MARKED_CODES, Op, REPLY_ERROR } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
-import { Counter } from "prom-client";
 import type { Registry } from "prom-client";
+import { counters } from "./read-metric.js";
 
 const OPERATIONS = Object.entries(Op) as [keyof typeof Op, number][];
 const NUMBERED = Object.entries(ERRORS).flatMap(([code, { wire }]) =>
@@ -18,10 +18,16 @@ const DENIALS = (["UNAUTHENTICATED", "PERMISSION_DENIED"] as const).map((code, a
 }));
 const CODES = [...NUMBERED, ...DENIALS];
 
-/** Counts the replies sent to clients, by operation or error code. */
+/** Counts the native protocol's replies by operation or error code, and the requests of all other protocols by kind. */
 export class ClientTraffic {
   readonly #answers = new Float64Array(Math.max(...OPERATIONS.map(([, op]) => op)) + 1);
   readonly #refusals = new Float64Array(Math.max(...CODES.map(({ wire }) => wire)) + 1);
+
+  readonly #served = { write: 0, read: 0, failed: 0 };
+
+  served(kind: "write" | "read" | "failed"): void {
+    this.#served[kind] += 1;
+  }
 
   replied(reply: WireReply): void {
     const [, op, code] = reply;
@@ -35,31 +41,26 @@ export class ClientTraffic {
   }
 
   register(registry: Registry): void {
-    const answers = this.#answers;
-    const refusals = this.#refusals;
-    registry.registerMetric(
-      new Counter({
-        name: "raftkv_client_answers_total",
-        help: "Client requests that were answered without an error, by operation",
-        labelNames: ["operation"],
-        registers: [],
-        collect() {
-          this.reset();
-          for (const [operation, op] of OPERATIONS) this.inc({ operation }, answers[op] ?? 0);
-        },
-      }),
+    counters(
+      registry,
+      "raftkv_client_answers_total",
+      "Client requests that were answered without an error, by operation",
+      ["operation"],
+      () => OPERATIONS.map(([operation, op]) => [{ operation }, this.#answers[op] ?? 0]),
     );
-    registry.registerMetric(
-      new Counter({
-        name: "raftkv_client_refusals_total",
-        help: "Client requests that failed, by error code",
-        labelNames: ["code"],
-        registers: [],
-        collect() {
-          this.reset();
-          for (const { code, wire } of CODES) this.inc({ code }, refusals[wire] ?? 0);
-        },
-      }),
+    counters(
+      registry,
+      "raftkv_client_refusals_total",
+      "Client requests that failed, by error code",
+      ["code"],
+      () => CODES.map(({ code, wire }) => [{ code }, this.#refusals[wire] ?? 0]),
+    );
+    counters(
+      registry,
+      "raftkv_service_requests_total",
+      "Requests through other protocols than the native one, by kind",
+      ["kind"],
+      () => Object.entries(this.#served).map(([kind, count]) => [{ kind }, count]),
     );
   }
 }

@@ -19,13 +19,24 @@ export function gauge(
 }
 
 export function counter(registry: Registry, name: string, help: string, read: () => number): void {
+  counters(registry, name, help, [], () => [[{}, read()]]);
+}
+
+export function counters(
+  registry: Registry,
+  name: string,
+  help: string,
+  labelNames: readonly string[],
+  read: () => readonly (readonly [labels: Record<string, string>, count: number])[],
+): void {
   const metric = new Counter({
     name,
     help,
+    labelNames,
     registers: [],
     collect() {
       this.reset();
-      this.inc(read());
+      for (const [labels, count] of read()) this.inc(labels, count);
     },
   });
   registry.registerMetric(metric);

@@ -44,8 +44,6 @@ const TOO_MANY_PINGS = "it sent too many pings";
 const FLUSH_BYTES = 1024 * 1024;
 /** Buffered frames are copied into one socket write, unless their average size exceeds this limit. */
 const JOINED_BYTES_MAX = 8 * 1024;
-/** When the node holds too many unread replies overall, it refuses reads from clients with more unread than this. */
-const UNREAD_BYTES_MIN = 256 * 1024;
 
 export interface ConnectionHost {
   readonly address: ClientAddress;
@@ -180,13 +178,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#closed;
   }
 
-  /** True if the client's reads must be refused because too many replies are unread. */
   get isBehind(): boolean {
-    const unsent = this.unsentBytes;
-    return (
-      unsent * 2 > this.#host.address.limits.unreadBytes ||
-      (unsent > UNREAD_BYTES_MIN && this.#host.address.isCrowded)
-    );
+    return this.#host.address.isBehind(this.unsentBytes);
   }
 
   get unsentBytes(): number {

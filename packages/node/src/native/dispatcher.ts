@@ -1,4 +1,4 @@
-import { CommandTooLargeError, InvalidCommandError, encodedSize, validateCommand } from "@raftkv/fsm";
+import { encodedSize } from "@raftkv/fsm";
 import type { Command, CommandLimits } from "@raftkv/fsm";
 import { Op, isReadOnly } from "@raftkv/protocol";
 import type { AuthChangeRequest, ClientRequest, Limits, NodeIdentity, SessionPlace } from "@raftkv/protocol";
@@ -14,6 +14,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { unavailable } from "../base/refusals.js";
 import type { WriteAdmission } from "../service/writes/admission.js";
+import { whyInvalid } from "../service/writes/validate.js";
 import type { Requester } from "./requester.js";
 import { commandOf, envelopeOf, missingSessionMessage } from "./commands.js";
 import type { WriteRequest } from "./commands.js";
@@ -163,7 +164,7 @@ export class NativeDispatcher {
         requestId,
         origin,
         expiresAtMs: beganMs + waitMs,
-        budget: admission.budget,
+        admission,
         beganMs,
         took: timings.write,
       }),
@@ -175,16 +176,10 @@ export class NativeDispatcher {
     // The decoder has already validated puts and deletes completely.
     if (request.op === Op.put || request.op === Op.delete) return null;
     const need = session === null ? missingSessionMessage(request) : null;
-    if (need !== null) return invalid(need);
+    if (need !== null) return { code: "INVALID_ARGUMENT", message: need };
     if (request.op === Op.txn || request.op === Op.append || request.op === Op.increment) return null;
-    try {
-      validateCommand(command, this.#options.commandLimits);
-      return request.op === Op.catalogChange ? unknownGroup(request.routes) : null;
-    } catch (error) {
-      if (error instanceof InvalidCommandError) return invalid(error.message);
-      if (!(error instanceof CommandTooLargeError)) throw error;
-      return { code: "TOO_LARGE", message: error.message, limit: error.max };
-    }
+    const refusal = whyInvalid(command, this.#options.commandLimits);
+    return refusal ?? (request.op === Op.catalogChange ? unknownGroup(request.routes) : null);
   }
 }
 
@@ -197,8 +192,4 @@ function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestR
   if (stray === undefined) return null;
   const message = `a route names group ${stray.groupId}, and the cluster has only group ${FIRST_GROUP}`;
   return { code: "UNKNOWN_GROUP", message };
-}
-
-function invalid(message: string): RequestRefusal {
-  return { code: "INVALID_ARGUMENT", message };
 }

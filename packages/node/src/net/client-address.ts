@@ -26,6 +26,8 @@ const GOODBYE_MS = 1_000;
 const DRAIN_MS = 2_000;
 const DRAIN_POLL_MS = 2;
 const CHECK_MS = 250;
+/** A node that holds too many unread replies overall refuses reads from clients with more unread than this. */
+const UNREAD_BYTES_MIN = 256 * 1024;
 
 /** The native protocol's handler, which receives all WebSocket upgrades on the client address. */
 export interface UpgradeHandler {
@@ -113,6 +115,11 @@ export class ClientAddress implements Entrance {
 
   get isCrowded(): boolean {
     return this.#monitor.isCrowded;
+  }
+
+  /** Tells whether a client has left so many replies unread that its reads must be refused. */
+  isBehind(unsentBytes: number): boolean {
+    return unsentBytes * 2 > this.limits.unreadBytes || (unsentBytes > UNREAD_BYTES_MIN && this.isCrowded);
   }
 
   get certificateExpiresAtMs(): number | null {

@@ -1,4 +1,4 @@
-import type { Command, CommandResult, UsersView } from "@raftkv/fsm";
+import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/fsm";
 import { REPLY_ERROR, REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
@@ -31,27 +31,25 @@ import type {
 import { expiryOf } from "./time-left.js";
 import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
-import type { WriteAdmission } from "./writes/admission.js";
-
-/** While `isCrowded` is true, a client with more unread reply bytes than this has its reads refused. */
-const UNREAD_BYTES_MIN = 256 * 1024;
+import { whyInvalid } from "./writes/validate.js";
+import type { WriteBudget } from "./writes/write-budget.js";
 
 export interface ConnectionOptions {
   readonly authority: Authority;
   readonly readPath: ReadPath;
-  readonly admission: WriteAdmission;
+  readonly budget: WriteBudget;
+  readonly commandLimits: CommandLimits;
   readonly forwarder: Forwarder;
   readonly scheduler: RequestScheduler;
   readonly watches: Watches;
   readonly kept: KeptBytes;
   readonly limits: Limits;
   readonly requestTimeoutMs: number;
-  readonly unreadBytesMax: number;
+  readonly traffic: { served(kind: "write" | "read" | "failed"): void };
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
-  /** Returns true while all clients together have so many unread replies that slow clients must wait. */
-  readonly isCrowded: () => boolean;
+  readonly isBehind: (unsentBytes: number) => boolean;
 }
 
 /** The state of one client, which all of its logins share. */
@@ -72,15 +70,12 @@ export class ClientState implements Caller, Reader {
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
-  /** True if the client's reads must be refused because too many replies are unread. */
   get isBehind(): boolean {
-    const { unsentBytes } = this.#client;
-    const { isCrowded, unreadBytesMax } = this.options;
-    return unsentBytes * 2 > unreadBytesMax || (unsentBytes > UNREAD_BYTES_MIN && isCrowded());
+    return this.options.isBehind(this.#client.unsentBytes);
   }
 
   permitted(call: WriteCall): void {
-    if (this.closed) call.fail(unavailable("the client has gone"));
+    if (this.closed) call.refused(unavailable("the client has gone"));
     else this.options.forwarder.add(call, this.share.isLight);
   }
 
@@ -108,14 +103,19 @@ export class Connection implements ServiceConnection {
   write(command: Command, deadlineMs: number, answer: WriteAnswer): void {
     const caller = this.#client;
     if (caller.closed) return;
-    const { admission, authority, timings } = this.#options;
+    const { authority, budget, commandLimits, timings, traffic } = this.#options;
+    const invalid = whyInvalid(command, commandLimits);
+    if (invalid !== null) {
+      traffic.served("failed");
+      return answer.refused(invalid);
+    }
     const beganMs = performance.now();
     const call = new WriteCall(command, {
       caller,
       user: this.#user,
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
       answer: authority.enabled ? this.#audited(answer) : answer,
-      account: { budget: admission.budget, took: timings.write, beganMs },
+      account: { budget, traffic, took: timings.write, beganMs },
     });
     if (caller.share.begins(call.commandBytes, beganMs)) this.#beginWrite(call);
     else caller.share.wait(call.commandBytes, () => this.#beginWrite(call));
@@ -143,12 +143,13 @@ export class Connection implements ServiceConnection {
       user: this.#user,
       expiresAtMs: expiryOf(request[2], this.#options, nowMs),
       onReply: (reply) => {
+        this.#options.traffic.served(reply.op === REPLY_ERROR ? "failed" : "read");
         if (reply.op === REPLY_ERROR) authority.audit.refused(this.#login, reply as RequestRefusal);
         onReply(reply);
       },
     });
     const begin = (): void => {
-      if (serving() === null) call.fail(unavailable(whyNot()));
+      if (serving() === null) call.refused(unavailable(whyNot()));
       else forwarder.add(call, caller.share.isLight);
     };
     if (caller.share.begins(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
@@ -233,9 +234,9 @@ export class Connection implements ServiceConnection {
   }
 
   #beginWrite(call: WriteCall): void {
-    const { admission, serving, whyNot } = this.#options;
-    if (serving() === null) call.fail(unavailable(whyNot()));
-    else admission.reserve(call);
+    const { budget, serving, whyNot } = this.#options;
+    if (serving() === null) call.refused(unavailable(whyNot()));
+    else budget.reserve(call);
   }
 
   #beginRead<Result>(given: Read<Result>, beganMs: number): void {
@@ -294,6 +295,7 @@ class ClientRead<Result> implements PathRead<Result> {
   }
 
   send(result: Result): number {
+    this.#client.options.traffic.served("read");
     const bytes = this.#read.send(result);
     this.#client.ended();
     return bytes;
@@ -304,7 +306,9 @@ class ClientRead<Result> implements PathRead<Result> {
   }
 
   refused(refusal: RequestRefusal): void {
-    this.#client.options.authority.audit.refused(this.#login, refusal);
+    const { authority, traffic } = this.#client.options;
+    traffic.served("failed");
+    authority.audit.refused(this.#login, refusal);
     this.#read.refused(refusal);
     this.#client.ended();
   }

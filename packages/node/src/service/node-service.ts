@@ -1,5 +1,6 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
-import { performance } from "@raftkv/protocol/timers";
+import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import type { TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { NOT_SHOWN, overloaded } from "../base/refusals.js";
@@ -103,17 +104,20 @@ export class NodeService implements Service {
     login: Login = ANONYMOUS,
   ): Promise<RequestRefusal | null> {
     if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;
+    const take: TakePiece = (bytes) => within(this.options.snapshotIdleMs, write(bytes));
+    return this.save(take, () => snapshotRefusal(this.#parts.authority, () => login));
+  }
+
+  /** Saves this node's present state. `whyNot` is asked once the snapshot is open, as permissions may change (A2). */
+  async save(take: TakePiece, whyNot: () => Promise<RequestRefusal | null>): Promise<RequestRefusal | null> {
     const serving = this.#parts.serving();
     if (serving === null || serving.data === null || serving.store === null)
       return readRefusal(serving, this.#parts.whyNot);
     const savedAt = new Date().toISOString();
     const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
     let refusal: RequestRefusal | null = null;
-    const isAllowed = async (): Promise<boolean> => {
-      refusal = await snapshotRefusal(this.#parts.authority, () => login);
-      return refusal === null;
-    };
-    if (await serving.data.snapshots.save(about, write, isAllowed)) return refusal;
+    const isAllowed = async (): Promise<boolean> => (refusal = await whyNot()) === null;
+    if (await serving.data.snapshots.save(about, take, isAllowed)) return refusal;
     return overloaded("this node is saving too many snapshots at once: try again later");
   }
 
@@ -136,4 +140,13 @@ export class NodeService implements Service {
       );
     });
   }
+}
+
+async function within(ms: number, taken: Promise<void>): Promise<void> {
+  let timer: Timer | undefined;
+  const late = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new Error(`the snapshot's receiver read nothing for ${ms} ms`)), ms);
+    timer.unref();
+  });
+  await Promise.race([taken, late]).finally(() => clearTimeout(timer));
 }

@@ -2,6 +2,7 @@ import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { Op, leaderTransferRequest, leaseTimeToLiveRequest } from "@raftkv/protocol";
+import type { TxnOp } from "@raftkv/protocol";
 import { expect } from "chai";
 import { askLeader, put, revisionOf, versionOf, write } from "../support/service-calls.js";
 import { asProtocol } from "../support/simulated.js";
@@ -47,6 +48,18 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       expect(forwardSockets(cluster)).to.have.length(0);
       await writeAll(cluster, cluster.others(name)[0] ?? "", ["k"]);
       expect(forwardSockets(cluster), "the two ends of one connection").to.have.length(2);
+    }));
+
+  it("are refused before the log if no replica could apply them (C6)", () =>
+    simulate({}, async (cluster, { name, revision }) => {
+      const one = put("k") as TxnOp;
+      const twice = { kind: "txn", compares: [], then: [one, one], else: [] } as const;
+      const answers = await asProtocol(cluster, cluster.others(name)[0] ?? "", (connection) =>
+        Promise.allSettled([write(connection, twice), write(connection, put("k".repeat(1 << 20)))]),
+      );
+      expect(answers).to.have.nested.property("[0].reason.code", "INVALID_ARGUMENT");
+      expect(answers).to.have.nested.property("[1].reason.code", "TOO_LARGE");
+      expect((await cluster.status(name)).revision).to.equal(revision);
     }));
 
   it("are taken at every member, which shows them at once to every kind of read (C10)", () =>

@@ -1,5 +1,5 @@
 import { NO_SESSION, rangeOfKey } from "@raftkv/fsm";
-import { ByteBudget } from "../../dist/pace/byte-budget.js";
+import type { ByteBudget } from "../../dist/pace/byte-budget.js";
 import { ClientProposal } from "../../dist/group/writes/client-proposal.js";
 import type { WriteOrigin } from "../../dist/group/writes/client-proposal.js";
 import { DurationHistogram } from "../../dist/base/duration-histogram.js";
@@ -36,7 +36,6 @@ export function proposalOf(
     expiresAtMs: more.expiresAtMs ?? 1_000,
     beganMs: 0,
     took: new DurationHistogram(),
-    budget:
-      more.budget ?? new ByteBudget({ limitBytes: 1e6, waitingBytesMax: 1e6, onGranted: () => undefined }),
+    admission: { budget: more.budget ?? { give: () => undefined }, propose: () => undefined },
   });
 }

@@ -1,4 +1,3 @@
-import type { ServerResponse } from "node:http";
 import type { PackedFrame, SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import { encodeSnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotAbout } from "@raftkv/store";
@@ -22,9 +21,8 @@ import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
 import { ASKED, SnapshotGiver } from "./giver.js";
 import { SnapshotReceiver } from "./receiver.js";
-import { handOut } from "./hand-out.js";
-import type { TakePiece } from "./hand-out.js";
-import { sendSaved } from "./save.js";
+import { handOut } from "./save.js";
+import type { TakePiece } from "./save.js";
 import { SnapshotSender } from "./sender.js";
 
 export interface GroupSnapshotsOptions {
@@ -201,12 +199,8 @@ export class GroupSnapshots {
    * @param isAllowed is called once the snapshot is open. If it resolves to false, the caller must report the error.
    * @throws {StoreError} if the snapshot cannot be opened.
    */
-  async save(
-    about: SnapshotAbout,
-    to: ServerResponse | TakePiece,
-    isAllowed: () => Promise<boolean>,
-  ): Promise<boolean> {
-    const { idleMs, logger, replica, savesMax } = this.#options;
+  async save(about: SnapshotAbout, take: TakePiece, isAllowed: () => Promise<boolean>): Promise<boolean> {
+    const { logger, replica, savesMax } = this.#options;
     if (this.#saving >= savesMax) return false;
     this.#saving += 1;
     try {
@@ -220,8 +214,7 @@ export class GroupSnapshots {
       if (!goesOn) return true;
       const { index } = reader.position;
       logger.info({ index }, `saving a snapshot of index ${index}`);
-      const options = { about, reader, bandwidth: this.#bandwidth, idleMs };
-      await (typeof to === "function" ? handOut(options, to) : sendSaved(options, to));
+      await handOut({ about, reader, bandwidth: this.#bandwidth }, take);
     } finally {
       this.#saving -= 1;
     }

@@ -12,6 +12,11 @@ export interface WriteOrigin {
   refused(requestId: number, refusal: RequestRefusal): void;
 }
 
+interface Admitting {
+  readonly budget: { give(proposal: ClientProposal): void };
+  propose(proposal: ClientProposal): void;
+}
+
 export interface ClientProposalOptions {
   /** The size of the log entry, including its header. */
   readonly bytes: number;
@@ -22,7 +27,7 @@ export interface ClientProposalOptions {
   readonly origin: WriteOrigin;
   /** The client's deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
-  readonly budget: { give(proposal: ClientProposal): void };
+  readonly admission: Admitting;
   /** The arrival time in monotonic milliseconds. The write's latency is recorded in `took`. */
   readonly beganMs: number;
   readonly took: DurationHistogram;
@@ -39,7 +44,7 @@ export class ClientProposal implements LogProposal, Permitted {
   permitted = false;
   term: Term = term(0);
   index: LogIndex = logIndex(0);
-  readonly #budget: { give(proposal: ClientProposal): void };
+  readonly #admission: Admitting;
   readonly #beganMs: number;
   readonly #took: DurationHistogram;
 
@@ -50,23 +55,23 @@ export class ClientProposal implements LogProposal, Permitted {
     this.requestId = options.requestId;
     this.origin = options.origin;
     this.expiresAtMs = options.expiresAtMs;
-    this.#budget = options.budget;
+    this.#admission = options.admission;
     this.#beganMs = options.beganMs;
     this.#took = options.took;
   }
 
-  get needsLeader(): true {
-    return true;
+  proceed(): void {
+    this.#admission.propose(this);
   }
 
   applied(result: CommandResult): void {
-    this.#budget.give(this);
+    this.#admission.budget.give(this);
     this.#took.observe(performance.now() - this.#beganMs);
     this.origin.applied(this.requestId, result);
   }
 
   refused(refusal: RequestRefusal): void {
-    this.#budget.give(this);
+    this.#admission.budget.give(this);
     this.origin.refused(this.requestId, refusal);
   }
 }

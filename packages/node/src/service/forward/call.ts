@@ -6,13 +6,13 @@ import { refusalReply } from "../refusals.js";
 import { performance } from "@raftkv/protocol/timers";
 import type { DurationHistogram } from "../../base/duration-histogram.js";
 import { entryBytes } from "../../group/writes/entry-bodies.js";
-import type { Permitted } from "../../pace/byte-budget.js";
 import type { RequestRefusal } from "../../base/refusals.js";
 import type { WriteAnswer } from "../service.js";
+import type { BudgetedWrite } from "../writes/write-budget.js";
 
 export interface Caller {
   readonly closed: boolean;
-  /** Called when the write has been admitted and may be sent to the leader. */
+  /** Called when the write has its permit, and may be sent to the leader. */
   permitted(call: WriteCall): void;
   ended(): void;
 }
@@ -53,20 +53,20 @@ abstract class LeaderCall {
 
 export type Call = WriteCall | RequestCall;
 
-/** The byte budget that a client's write is charged to, and its latency histogram. Internal writes have neither. */
+/** The byte budget that a client's write is charged to, its counters and its latency. Internal writes have none. */
 interface WriteAccount {
   readonly budget: { give(call: WriteCall): void };
+  readonly traffic: { served(kind: "write" | "failed"): void };
   readonly took: DurationHistogram;
   readonly beganMs: number;
 }
 
 /** A write to forward to the leader. It counts against this node's write budget, not the leader's (C2). */
-export class WriteCall extends LeaderCall implements Permitted {
+export class WriteCall extends LeaderCall implements BudgetedWrite {
   command: Command;
   /** The encoded size of the forwarded command, including its user but not its session. */
   readonly commandBytes: number;
   readonly bytes: number;
-  readonly needsLeader = false;
   permitted = false;
   /** The session and sequence number that all copies of the write share (F3). Both are 0 until assigned. */
   session = 0;
@@ -88,14 +88,20 @@ export class WriteCall extends LeaderCall implements Permitted {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
   }
 
+  proceed(): void {
+    this.caller.permitted(this);
+  }
+
   succeed(result: CommandResult): void {
+    this.#account?.traffic.served(result.kind === "refused" ? "failed" : "write");
     this.#account?.budget.give(this);
     this.#account?.took.observe(performance.now() - this.#account.beganMs);
     this.#answer.done(result);
     this.caller.ended();
   }
 
-  fail(refusal: RequestRefusal): void {
+  refused(refusal: RequestRefusal): void {
+    this.#account?.traffic.served("failed");
     this.#account?.budget.give(this);
     this.#answer.refused(refusal);
     this.caller.ended();
@@ -123,7 +129,7 @@ export class RequestCall extends LeaderCall {
     this.caller.ended();
   }
 
-  fail(refusal: RequestRefusal): void {
+  refused(refusal: RequestRefusal): void {
     this.succeed(decodedReply(refusalReply(this.request[0], refusal)));
   }
 }

@@ -86,7 +86,7 @@ export class Forwarder {
    */
   add(call: Call, isLight: boolean): void {
     if (this.#stopped) {
-      call.fail(STOPPING);
+      call.refused(STOPPING);
       return;
     }
     if (isLight) this.#hasLightClients = true;
@@ -169,7 +169,7 @@ export class Forwarder {
       const succeed = (): void => call.succeed(result);
       // This kind of write is acknowledged only after this node has applied it, so that later reads here see it. If the
       // node stops first, it serves no more reads, so the write can be acknowledged anyway.
-      const late = (): void => (this.#stopped ? succeed() : call.fail(NOT_APPLIED_HERE));
+      const late = (): void => (this.#stopped ? succeed() : call.refused(NOT_APPLIED_HERE));
       this.answered.whenApplied(call.expiresAtMs, succeed, late);
     }
   }
@@ -196,7 +196,7 @@ export class Forwarder {
 
   #fail(call: Call, refusal: RequestRefusal): void {
     if (call instanceof WriteCall) this.#session?.remove(call);
-    call.fail(call.mayBeDone ? UNKNOWN : refusal);
+    call.refused(call.mayBeDone ? UNKNOWN : refusal);
   }
 
   #giveUpCopies(isLost: (call: Call) => boolean): void {

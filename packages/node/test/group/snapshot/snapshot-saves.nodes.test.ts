@@ -10,7 +10,8 @@ import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { putRequest } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
-import { sendSaved } from "../../../dist/group/snapshot/save.js";
+import { handOut } from "../../../dist/group/snapshot/save.js";
+import { sendSaved } from "../../../dist/http/snapshot-response.js";
 import { RawClient } from "../../support/raw-client.js";
 
 const CHUNKS = 40;
@@ -47,14 +48,10 @@ describe("snapshots that are saved (C7)", () => {
       close: async () => undefined,
     };
     const response = new SlowReader();
-    await sendSaved(
-      {
-        about: { clusterId: "c", node: "n1", version: "1", savedAt: "" },
-        reader: reader as unknown as SnapshotReader,
-        bandwidth: new Bandwidth(1e9),
-        idleMs: 10_000,
-      },
-      response as unknown as ServerResponse,
+    const about = { clusterId: "c", node: "n1", version: "1", savedAt: "" };
+    const options = { about, reader: reader as unknown as SnapshotReader, bandwidth: new Bandwidth(1e9) };
+    await sendSaved(response as unknown as ServerResponse, 10_000, (take) =>
+      handOut(options, take).then(() => null),
     );
     expect(response.listenersMax).to.be.within(1, 4);
   });

@@ -5,7 +5,8 @@ import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import type { SnapshotAbout, SnapshotReader } from "@raftkv/store";
 import type { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
-import { sendSaved } from "../../../dist/group/snapshot/save.js";
+import { handOut } from "../../../dist/group/snapshot/save.js";
+import { sendSaved } from "../../../dist/http/snapshot-response.js";
 
 const IDLE_MS = 800;
 /** More than the system's buffers take, so the node has to wait for the receiver. */
@@ -35,6 +36,10 @@ class WindowedResponse extends EventEmitter {
   destroy = (): string => (this.outcome = "cut");
 }
 
+function save(options: Parameters<typeof handOut>[0] & { idleMs: number }, response: ServerResponse) {
+  return sendSaved(response, options.idleMs, (take) => handOut(options, take).then(() => null));
+}
+
 describe("a snapshot that is being saved (C7)", () => {
   it("goes on over HTTP/2 while its reader takes anything, and is cut when it takes nothing", async () => {
     const reader = {
@@ -45,7 +50,7 @@ describe("a snapshot that is being saved (C7)", () => {
     const bandwidth = { take: () => 0 } as unknown as Bandwidth;
     const responses = [new WindowedResponse(1), new WindowedResponse(0)];
     const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: 4 };
-    for (const response of responses) await sendSaved(options, response as unknown as ServerResponse);
+    for (const response of responses) await save(options, response as unknown as ServerResponse);
     expect(responses.map(({ outcome }) => outcome)).to.deep.equal(["whole", "cut"]);
   });
 
@@ -62,7 +67,7 @@ describe("a snapshot that is being saved (C7)", () => {
     } as unknown as SnapshotReader;
     const bandwidth = { take: () => 0 } as unknown as Bandwidth;
     const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: IDLE_MS };
-    const server = createServer((_, response) => void sendSaved(options, response)).listen(0, "127.0.0.1");
+    const server = createServer((_, response) => void save(options, response)).listen(0, "127.0.0.1");
     try {
       await once(server, "listening");
       const { port } = server.address() as AddressInfo;

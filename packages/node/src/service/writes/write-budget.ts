@@ -1,0 +1,66 @@
+import type { Command } from "@raftkv/fsm";
+import { STOPPING, overloaded } from "../../base/refusals.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { detachFromFrame } from "../../group/writes/log-proposal.js";
+import { ByteBudget } from "../../pace/byte-budget.js";
+import type { Permitted } from "../../pace/byte-budget.js";
+
+/** Writes that wait for a permit may total `limitBytes + WAITING_BYTES`, so a small limit still allows a queue. */
+const WAITING_BYTES = 16 * 1024 * 1024;
+
+export interface BudgetedWrite extends Permitted {
+  command: Command;
+  /** Takes the write's next step, once it has its permit. */
+  proceed(): void;
+  refused(refusal: RequestRefusal): void;
+}
+
+/**
+ * Limits the bytes of the writes in flight. A write holds its permit until it is answered, at the node that received it
+ * from the client. A forwarded write takes none on the leader, or two members could wait for each other's (C2).
+ */
+export class WriteBudget extends ByteBudget<BudgetedWrite> {
+  #isClosed = false;
+
+  /** @param limitBytes is at least the size of the largest write. */
+  constructor(limitBytes: number) {
+    super({
+      limitBytes,
+      waitingBytesMax: limitBytes + WAITING_BYTES,
+      onGranted: (write) => this.#granted(write),
+    });
+  }
+
+  reserve(write: BudgetedWrite): void {
+    const answer = this.#isClosed ? "closed" : this.take(write);
+    if (answer === "granted") write.proceed();
+    else if (answer === "waiting") detachFromFrame(write);
+    else write.refused(answer === "closed" ? STOPPING : this.#full());
+  }
+
+  tick(nowMs: number): void {
+    for (const write of this.expire(nowMs)) write.refused(this.#full());
+  }
+
+  refuseWaiting(matches: (write: BudgetedWrite) => boolean, refusal: RequestRefusal): void {
+    for (const write of this.remove(matches)) write.refused(refusal);
+  }
+
+  /** Refuses all waiting writes, none of which has had any effect (C4). */
+  close(): void {
+    this.#isClosed = true;
+    this.refuseWaiting(() => true, STOPPING);
+  }
+
+  #granted(write: BudgetedWrite): void {
+    if (this.#isClosed) write.refused(STOPPING);
+    else write.proceed();
+  }
+
+  #full(): RequestRefusal {
+    const { inflightBytes, limitBytes, waiting } = this;
+    return overloaded(
+      `${inflightBytes} of ${limitBytes} bytes of writes are in flight, and ${waiting} writes wait`,
+    );
+  }
+}
