@@ -1,6 +1,6 @@
 // A job whose worker has died is a suspect, because it may be what kills its workers. Each crash puts it among fewer
-// other suspects, and it has its last attempt alone. A job can therefore die of repeated crashes only if they are its
-// own (C15). A crash costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
+// other suspects, and it begins its last attempt alone, so that it does not die of another job's crashes (C15). A crash
+// costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
 import { performance } from "@raftkv/protocol/timers";
 import type { Backlog, Choice } from "./backlog.js";
 import type { Holdings } from "./holdings.js";
@@ -19,6 +19,11 @@ interface Suspect {
   readonly entry: Entry;
   /** The number of suspects that the worker may hold while it holds this one. */
   readonly limit: number;
+}
+
+function survivesCrash({ value }: Entry): boolean {
+  const { attempts, crashes = 0, failed } = decodeJob(value);
+  return crashes === 0 && attempts - failed > 1;
 }
 
 /** Decides which of the due jobs a shift may claim beside those that it holds. */
@@ -51,9 +56,9 @@ export class Isolation {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
     const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
     if (lone !== undefined) {
-      // The suspect may never end, or wait for another job. Jobs without any crash have an attempt to spare for it.
+      // The suspect may never end, or wait for another job. Jobs that would survive its crash may therefore join it.
       const isPatient = performance.now() - lone.#aloneSinceMs <= PATIENCE_MS;
-      return isPatient ? [] : backlog.take(choice, (entry) => this.#limitOf(entry) === null);
+      return isPatient ? [] : backlog.take(choice, survivesCrash);
     }
     const mayWait = this.#mayWait();
     let [isFirst, isClosed, isWaiting] = [true, false, false];

@@ -86,6 +86,7 @@ describe("a job that crashes its workers (C15)", () => {
     "lets other jobs run beside a suspect that never returns, even behind a page of further suspects",
     onOneNode(async ({ client, jobs }) => {
       await Promise.all(Array.from({ length: 600 }, (_, at) => client.put(suspect(at), LAST_ATTEMPT)));
+      await jobs.add("would die with the suspect", { attempts: 1 });
       await jobs.add("later");
       const runs: unknown[] = [];
       jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });

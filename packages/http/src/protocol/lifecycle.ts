@@ -18,7 +18,7 @@ export async function create(paths: Paths, path: string, request: Incoming): Pro
       throw new HttpError(
         503,
         "UNAVAILABLE",
-        "this stream is being imported: wait, or repeat the import if it was interrupted",
+        "this stream is being imported: wait, repeat an interrupted import, or give it up by deleting the path's key",
         { "retry-after": "1" },
       );
     if (entry !== null && entry.remainingMs > 0) {

@@ -57,8 +57,12 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       const answers = await asProtocol(cluster, cluster.others(name)[0] ?? "", (connection) =>
         Promise.allSettled([write(connection, twice), write(connection, put("k".repeat(1 << 20)))]),
       );
-      expect(answers).to.have.nested.property("[0].reason.code", "INVALID_ARGUMENT");
-      expect(answers).to.have.nested.property("[1].reason.code", "TOO_LARGE");
+      expect(answers)
+        .to.have.nested.property("[0].reason.message")
+        .that.matches(/^INVALID_ARGUMENT/);
+      expect(answers)
+        .to.have.nested.property("[1].reason.message")
+        .that.matches(/^TOO_LARGE/);
       expect((await cluster.status(name)).revision).to.equal(revision);
     }));
 

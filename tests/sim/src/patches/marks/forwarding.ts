@@ -31,7 +31,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "a forwarded write ends with an unknown outcome",
     file: FORWARDER,
-    before: "call.fail(call.mayBeDone ?",
+    before: "call.refused(call.mayBeDone ?",
     when: "call.mayBeDone",
   },
   {
