@@ -43,7 +43,9 @@ export class LeaseKeeper {
     const marginPercent = toMarginPercent(options.marginPercent);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
     const sentAt = performance.now();
-    const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, toSignal(options.signal));
+    const signal = toSignal(options.signal);
+    const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
+    signal?.throwIfAborted();
     const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);

@@ -50,7 +50,7 @@ export function fastifyRateLimitStore(
       }
       if (limiter.routeInfo === undefined && isRegistered) {
         const message =
-          "this store is registered twice, and would count a request twice: give each registration a fastifyRateLimitStore() with its own prefix";
+          "this store is registered twice, and would count a request twice: call fastifyRateLimitStore() once for each app, and with a prefix of its own for each further registration";
         throw new RaftKvError("INVALID_ARGUMENT", message);
       }
       isRegistered = true;

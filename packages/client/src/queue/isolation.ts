@@ -21,9 +21,9 @@ interface Suspect {
   readonly limit: number;
 }
 
-function survivesCrash({ value }: Entry): boolean {
-  const { attempts, crashes = 0, failed } = decodeJob(value);
-  return crashes === 0 && attempts - failed > 1;
+function hasSpareAttempt({ value }: Entry): boolean {
+  const { attempts, failed } = decodeJob(value);
+  return attempts - failed > 1;
 }
 
 /** Decides which of the due jobs a shift may claim beside those that it holds. */
@@ -56,9 +56,13 @@ export class Isolation {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
     const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
     if (lone !== undefined) {
-      // The suspect may never end, or wait for another job. Jobs that would survive its crash may therefore join it.
-      const isPatient = performance.now() - lone.#aloneSinceMs <= PATIENCE_MS;
-      return isPatient ? [] : backlog.take(choice, survivesCrash);
+      // The suspect may never end, or wait for another job. Jobs that would survive its crash therefore join it, and
+      // much later those on their last attempt, which would otherwise starve.
+      const aloneMs = performance.now() - lone.#aloneSinceMs;
+      if (aloneMs <= PATIENCE_MS) return [];
+      const mayJoin = (entry: Entry): boolean =>
+        this.#limitOf(entry) === null && (aloneMs > 10 * PATIENCE_MS || hasSpareAttempt(entry));
+      return backlog.take(choice, mayJoin);
     }
     const mayWait = this.#mayWait();
     let [isFirst, isClosed, isWaiting] = [true, false, false];

@@ -200,7 +200,10 @@ async function withCandidate<T>(
   if (signal?.aborted === true) onAbort();
   const candidate = new Candidate(client, candidacy, cancellation.signal);
   try {
-    return await attempt(candidate);
+    const place = await attempt(candidate);
+    // The last reply may have waited for its turn while the caller gave up, and nobody would release this place.
+    if (place !== null) cancellation.signal.throwIfAborted();
+    return place;
   } catch (error) {
     await candidate.leave();
     if (signal?.aborted === true) throw signal.reason;

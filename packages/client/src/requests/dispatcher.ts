@@ -178,6 +178,7 @@ export class Dispatcher implements SessionTransport {
   /** Fails writes that may have been applied with OUTCOME_UNKNOWN, and all other requests with CLOSED (C4). */
   close(): void {
     this.#closed = true;
+    this.resumptions.flush();
     this.#queue.clear();
     this.#delays.drain();
     for (const request of this.#deadlines.drain()) {

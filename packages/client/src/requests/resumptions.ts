@@ -24,6 +24,12 @@ export class Resumptions {
     setImmediate(this.#next);
   }
 
+  /** A closing client resumes everyone at once, so that no later failure is reported before an earlier outcome (C4). */
+  flush(): void {
+    this.keepUp = null;
+    for (const resume of this.#waiting.splice(0)) resume();
+  }
+
   readonly #beginTurn = (): void => {
     this.#isResting = false;
     this.#turnEndMs = performance.now() + TURN_MS;

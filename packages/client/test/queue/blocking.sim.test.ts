@@ -116,6 +116,43 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
   );
 
   it(
+    "grants no lock whose caller gave up while the reply waited for its turn",
+    blocking(async ({ client }) => {
+      await client.lock("other", { ttlSeconds: 60 });
+      // Each read gives up one reply later, so one of them does so just before the lock's last reply resumes.
+      for (let reads = 1; reads <= 4; reads += 1) {
+        const giveUp = new AbortController();
+        const reading = (async () => {
+          for (let at = 0; at < reads; at += 1) await (at < 2 ? client.put("k", "") : client.get("k"));
+          giveUp.abort();
+        })();
+        const asked = client.lock("lock", { signal: giveUp.signal });
+        const [lock, isLate] = await asked.then(
+          (held) => [held, giveUp.signal.aborted] as const,
+          () => [null, false] as const,
+        );
+        await Promise.all([reading, lock?.release()]);
+        expect(isLate, `after ${reads} calls`).to.equal(false);
+      }
+    }),
+  );
+
+  it(
+    "reports every answered call before its client has closed (C4)",
+    blocking(async ({ client }) => {
+      await client.lock("lock", { ttlSeconds: 60 });
+      const order: string[] = [];
+      const first = client.put("k", "").then(() => {
+        const closed = client.close();
+        client.put("k", "").catch(() => order.push("refused"));
+        return closed;
+      });
+      await Promise.all([first, client.put("k", "").then(() => order.push("answered"))]);
+      expect(order).to.deep.equal(["answered", "refused"]);
+    }),
+  );
+
+  it(
     "keeps a consumer's turn through a long batch",
     blocking(async ({ block, client }) => {
       const stream = client.stream("events");

@@ -93,6 +93,7 @@ describe("a job that crashes its workers (C15)", () => {
       await until("the later job has run", () => runs.length > 1, PATIENT);
       await pause(120_000);
       expect(runs).to.deep.equal(["suspect", "later"]);
+      await until("the job on its last attempt has run too", () => runs.length > 2, PATIENT);
     }),
   );
 

@@ -189,20 +189,34 @@ function checkWrites(txn: Txn): Writes {
 }
 
 function writesOf(ops: readonly TxnOp[]): Writes {
-  const all: Writes = { puts: new Set(), deletes: [] };
-  for (const op of ops) {
-    const writes = writesOfOp(op);
+  const each = ops.map(writesOfOp);
+  const putBy = new Map<string, Writes>();
+  for (const writes of each) {
     for (const name of writes.puts) {
-      if (all.puts.has(name)) throw duplicate(name, "is put twice");
-      if (isDeleted(name, all)) throw duplicate(name, "is put and deleted");
+      if (putBy.has(name)) throw duplicate(name, "is put twice");
+      putBy.set(name, writes);
     }
-    for (const name of writes.deletes.length === 0 ? [] : all.puts) {
-      if (isDeleted(name, writes)) throw duplicate(name, "is put and deleted");
-    }
-    for (const name of writes.puts) all.puts.add(name);
-    all.deletes.push(...writes.deletes);
   }
-  return all;
+  const deletes = each.flatMap((writes) => writes.deletes);
+  if (deletes.length > 0) checkDeletes(each, putBy);
+  return { puts: new Set(putBy.keys()), deletes };
+}
+
+/** The keys are sorted, since comparing each put with each delete would block the node for seconds (C5). */
+function checkDeletes(each: readonly Writes[], putBy: ReadonlyMap<string, Writes>): void {
+  const names = [...putBy.keys()].sort();
+  const owners = names.map((name) => putBy.get(name));
+  // A nested transaction may delete in one branch what it puts in the other, so its own puts are skipped.
+  const nextOther = names.map((_name, at) => at + 1);
+  for (let at = names.length - 2; at >= 0; at -= 1)
+    if (owners[at] === owners[at + 1]) nextOther[at] = nextOther[at + 1]!;
+  for (const writes of each) {
+    for (const { start, end } of writes.deletes) {
+      const first = lowerBound(names, start);
+      const name = names[owners[first] === writes ? nextOther[first]! : first];
+      if (name !== undefined && (end === null || name < end)) throw duplicate(name, "is put and deleted");
+    }
+  }
 }
 
 function writesOfOp(op: TxnOp): Writes {
@@ -226,8 +240,14 @@ function writesOfOp(op: TxnOp): Writes {
   }
 }
 
-function isDeleted(name: string, writes: Writes): boolean {
-  return writes.deletes.some(({ start, end }) => name >= start && (end === null || name < end));
+function lowerBound(names: readonly string[], start: string): number {
+  let [low, high] = [0, names.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (names[middle]! < start) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function duplicate(name: string, what: string): InvalidCommandError {
