@@ -4,6 +4,8 @@ import { expect } from "chai";
 import { readFileSync } from "node:fs";
 
 const codes = Object.keys(ERRORS) as ErrorCode[];
+const page = (name: string): string =>
+  readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
 
 describe("error codes", () => {
   it("have one number each on the wire, and lead back", () => {
@@ -30,13 +32,18 @@ describe("error codes", () => {
     }
   });
 
-  it("stand in docs/internals/protocol.md as they stand here", () => {
-    const docs = readFileSync(new URL("../../../docs/internals/protocol.md", import.meta.url), "utf8");
-    for (const code of codes) {
-      const { wire, retryable, exitCode, meaning } = ERRORS[code];
-      const row = `| ${wire ?? ""} | ${code} | ${retryable ? "yes" : "no"} | ${exitCode} | ${meaning}`;
-      expect(docs.replaceAll("|  |", "| |"), code).to.include(row.replaceAll("|  |", "| |"));
-    }
+  it("have the numbers that docs/internals/protocol.md lists", () => {
+    const list = /^1 NOT_LEADER,[^.]*/m.exec(page("internals/protocol"))?.[0] ?? "";
+    const sent = codes.filter((code) => ERRORS[code].wire !== null);
+    expect(list.split(/,\s/)).to.have.members(sent.map((code) => `${ERRORS[code].wire} ${code}`));
+  });
+
+  it("have the exit codes that docs/reference/errors.md lists", () => {
+    const table = /^## Errors of requests$[^]*?^## /m.exec(page("reference/errors"))?.[0] ?? "";
+    const listed = [...table.matchAll(/^\| `(.+?)` \| (\d+) \|/gm)].flatMap(([, names = "", exitCode]) =>
+      names.split("`, `").map((name) => `${name} ${exitCode}`),
+    );
+    expect(listed).to.have.members(codes.map((code) => `${code} ${ERRORS[code].exitCode}`));
   });
 
   it("an error has every fact as a field, null when there is none", () => {
