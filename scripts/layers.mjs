@@ -1,38 +1,73 @@
-// The folders of packages/node/src are layers. A file imports from its own folder and from lower rows only, types included.
+// The folders of a package's src are layers. A file imports from its own folder and from lower rows only, types included.
 import { posix } from "node:path";
 
-const ROOT = "packages/node/src/";
-/** The rows, from top to bottom. "." stands for the files directly in src. */
-const LAYERS = [
-  [".", "testing"],
-  ["native", "http"],
-  ["service", "metrics"],
-  ["auth", "peer", "offline"],
-  ["group"],
-  ["net", "data-dir"],
-  ["log-lines"],
-  ["settings"],
-  ["base", "pace"],
-];
+/** Each package's rows, from top to bottom. "." stands for the files directly in src. */
+const LAYERS = {
+  node: [
+    ". testing",
+    "native http",
+    "service metrics",
+    "auth peer offline",
+    "group",
+    "net data-dir",
+    "log-lines",
+    "settings",
+    "base pace",
+  ],
+  client: [
+    ". adapters",
+    "queue",
+    "stream",
+    "consumer",
+    "reading mirror",
+    "recipes",
+    "kv watch admin",
+    "requests",
+    "calls",
+    "transport",
+    "model",
+    "options",
+    "base",
+  ],
+  cli: [
+    ".",
+    "commands",
+    "server",
+    "embed from-etcd lock setup top txn",
+    "cluster export",
+    "connect",
+    "input",
+    "cluster-dir output",
+    "base",
+  ],
+  etcd: [
+    ".",
+    "auth concurrency maintenance watch",
+    "kv lease cluster",
+    "api",
+    "grpc client",
+    "gateway",
+    "calls",
+    "http2 wire",
+  ],
+};
+const SOURCE = /^packages\/([^/]+)\/src\/(?:([^/]+)\/)?/;
 const RELATIVE_IMPORT = /(?:\bfrom |\bimport[ (])"(\.[^"]*)"/g;
 
-function folderOf(path) {
-  const [first, ...rest] = path.slice(ROOT.length).split("/");
-  return rest.length === 0 ? "." : first;
-}
-
-const rowOf = (folder) => LAYERS.findIndex((row) => row.includes(folder));
+const folderOf = (path) => SOURCE.exec(path)?.[2] ?? ".";
 
 /** Returns one line for each import in the file that goes up or sideways. */
 export function layerProblems(path, lines) {
-  if (!path.startsWith(ROOT)) return [];
+  const rows = LAYERS[SOURCE.exec(path)?.[1]];
+  if (rows === undefined) return [];
+  const rowOf = (folder) => rows.findIndex((row) => row.split(" ").includes(folder));
   const folder = folderOf(path);
   const row = rowOf(folder);
   if (row < 0) return [`${path} is in a folder that has no row in scripts/layers.mjs`];
   return lines.flatMap((line, index) =>
     [...line.matchAll(RELATIVE_IMPORT)].flatMap(([, specifier]) => {
       const target = folderOf(posix.join(posix.dirname(path), specifier));
-      // The top row assembles the node, and its two folders share the entry points.
+      // The top row assembles the package, and its folders share the entry points.
       if (target === folder || rowOf(target) > row || row === 0) return [];
       return [`${path}:${index + 1} imports ${specifier}, but ${target}/ is not below ${folder}/`];
     }),

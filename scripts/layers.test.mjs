@@ -22,6 +22,12 @@ describe("the layers of the node", () => {
       expect(problemsOf("group/a.ts", line)).to.have.length(1);
     });
 
+  it("are kept in the client, the command and etcd's API too", () => {
+    const paths = ["client/src/calls/a.ts", "cli/src/input/a.ts", "etcd/src/grpc/a.ts"];
+    for (const path of paths)
+      expect(layerProblems(`packages/${path}`, ['import "../index.js";']), path).to.have.length(1);
+  });
+
   it("forbid imports within a row, and folders without a row", () => {
     expect(problemsOf("native/a.ts", 'import { a } from "../http/a.js";')).to.deep.equal([
       "packages/node/src/native/a.ts:2 imports ../http/a.js, but http/ is not below native/",

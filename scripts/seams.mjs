@@ -12,7 +12,7 @@ const SIMULATED =
 export const NOT_SIMULATED = [
   // TLS
   "protocol/src/tls/",
-  "client/src/transport/tls-options.ts",
+  "client/src/options/tls-options.ts",
   "node/src/net/tls/live-certificates.ts",
   "node/src/settings/certificates.ts",
   // The real process around a node

@@ -1,11 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "./context.js";
-
-export interface Heading {
-  /** The command's name and positional arguments, in yargs syntax. */
-  readonly usage: string;
-  readonly describe: string;
-}
+import type { Chosen, Context, Heading } from "./base/context.js";
 
 /** Registers a command with the parser. The command's handler stores its action in `chosen`. */
 export type Build = (parser: Argv, context: Context, chosen: Chosen, heading: Heading) => Argv;

@@ -1,14 +1,14 @@
 /** Manages local clusters of node processes, for tests, benchmarks and tools. The command is `bin/raftkv.cjs`. */
-export { EXIT, EXIT_MEANINGS } from "./exit-codes.js";
-export type { ExitCode } from "./exit-codes.js";
-export { CliError } from "./errors.js";
-export { findCluster, readCluster } from "./cluster/directory.js";
-export type { ClusterNode, ClusterState } from "./cluster/directory.js";
+export { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
+export type { ExitCode } from "./base/exit-codes.js";
+export { CliError } from "./base/errors.js";
+export { findCluster, readCluster } from "./cluster-dir/directory.js";
+export type { ClusterNode, ClusterState } from "./cluster-dir/directory.js";
 export type { ClusterWish } from "./cluster/plan.js";
-export { probeReady, probeStatus } from "./cluster/probe.js";
-export type { Probe } from "./cluster/probe.js";
+export { probeReady, probeStatus } from "./connect/probe.js";
+export type { Probe } from "./connect/probe.js";
 export { killNode } from "./cluster/kill.js";
-export { isRunning } from "./cluster/running.js";
+export { isRunning } from "./cluster-dir/running.js";
 export { startCluster, startNode, waitUntilServing } from "./cluster/start.js";
 export type { StartedCluster } from "./cluster/start.js";
 export type { StartedNode } from "./cluster/spawn.js";

@@ -1,7 +1,7 @@
 // The command's entry point. `bin/raftkv.cjs` runs first and configures Node.js.
 import { runCommandLine } from "./command-line.js";
-import { ENDING_SIGNALS, endAsFirstProcessBy, hasHandler } from "./ending-signals.js";
-import { EXIT } from "./exit-codes.js";
+import { ENDING_SIGNALS, endAsFirstProcessBy, hasHandler } from "./base/ending-signals.js";
+import { EXIT } from "./base/exit-codes.js";
 import { standardInput } from "./input/standard-input.js";
 import { needsReader } from "./output/reader-gone.js";
 

@@ -1,11 +1,11 @@
 import { Namespace } from "@raftkv/protocol";
 import type { CatalogChangeReply, CatalogReply, CompactReply, LeaseInfo } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
-import { Appender } from "./appender.js";
-import type { AppenderOptions } from "./appender.js";
-import { Auth } from "./auth/auth.js";
-import { toBytes } from "./bytes.js";
-import type { Bytes, KindOf } from "./bytes.js";
+import { APPENDER_OPTIONS, Appender } from "./kv/appender.js";
+import type { AppenderOptions } from "./kv/appender.js";
+import { Auth } from "./admin/auth.js";
+import { toBytes } from "./base/bytes.js";
+import type { Bytes, KindOf } from "./base/bytes.js";
 import type { Call } from "./calls/call.js";
 import {
   catalogCall,
@@ -16,15 +16,15 @@ import {
   leaseTimeToLiveCall,
   revisionRaiseCall,
 } from "./calls/rare-calls.js";
-import { APPENDER_OPTIONS, ATTACH_OPTIONS, LEASE_OPTIONS } from "./options/client-options.js";
-import type { Channel } from "./transport/channel.js";
+import { ATTACH_OPTIONS, LEASE_OPTIONS } from "./model/lease.js";
+import type { Channel } from "./channel.js";
 import { Election } from "./recipes/election.js";
 import type { ElectionOptions } from "./recipes/election.js";
-import type { Range } from "./key-range.js";
-import { keyFromReply } from "./key-value.js";
-import { KeyValueClient, submitCall } from "./key-value-client.js";
-import { LeaderLeases } from "./leader-leases.js";
-import type { AttachOptions, Lease, LeaseOptions } from "./lease.js";
+import type { Range } from "./model/key-range.js";
+import { keyFromReply } from "./model/key-value.js";
+import { KeyValueClient, submitCall } from "./kv/key-value-client.js";
+import { LeaderLeases } from "./admin/leader-leases.js";
+import type { AttachOptions, Lease, LeaseOptions } from "./model/lease.js";
 import { acquire, withLock } from "./recipes/lock.js";
 import type { Lock, LockOptions, TryLockOptions } from "./recipes/lock.js";
 import { NO_OPTIONS } from "./options/option-names.js";
@@ -37,7 +37,7 @@ import {
   toSignal,
 } from "./options/options.js";
 import type { RequestOptions, Settings } from "./options/options.js";
-import { Members } from "./members.js";
+import { Members } from "./admin/members.js";
 import { Mirror } from "./mirror/mirror.js";
 import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
@@ -45,18 +45,17 @@ import { listQueues } from "./queue/inspect.js";
 import type { QueueOptions } from "./queue/queue-options.js";
 import { Queue } from "./queue/queue.js";
 import type { Requests } from "./requests/requests.js";
-import type { Catalog, DeleteResult, LeaseStatus } from "./results.js";
+import type { Catalog, DeleteResult, LeaseStatus } from "./model/results.js";
 import { KeyTurns } from "./recipes/key-turns.js";
 import { transact } from "./recipes/stm.js";
 import type { StmBody } from "./recipes/stm-attempt.js";
-import { streamContext } from "./stream/stream-context.js";
-import type { StreamContext } from "./stream/stream-context.js";
-import { listStreams } from "./stream/stream-info.js";
-import type { StreamInfo } from "./stream/stream-info.js";
-import type { StreamListOptions } from "./stream/stream-options.js";
+import type { StreamContext } from "./reading/stream-context.js";
+import { listStreams } from "./reading/stream-info.js";
+import type { StreamInfo } from "./reading/stream-info.js";
+import type { StreamListOptions } from "./model/stream-options.js";
 import { Stream } from "./stream/stream.js";
-import { JsonValues } from "./values/json-values.js";
-import type { JsonOptions } from "./values/json-values.js";
+import { JsonValues } from "./recipes/json-values.js";
+import type { JsonOptions } from "./recipes/json-values.js";
 import { openWatch } from "./watch/open-watch.js";
 import type { Watch, WatchOptions } from "./watch/watch.js";
 
@@ -105,13 +104,16 @@ export class Client extends KeyValueClient {
     this.#submit = submit;
     const { turns, closing } = this.#shared;
     const closed = closing.signal;
-    this.#streams = streamContext(channel, {
+    this.#streams = {
       requests,
+      watches: channel.watches,
+      timeoutMs: settings.timeoutMs,
+      limits: () => channel.finder.limits,
       namespace,
       closed,
       submit,
       stm: { client: this, turns, prefix, closed, requestTimeoutMs: settings.timeoutMs },
-    });
+    };
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
     this.auth = new Auth(submit, namespace);

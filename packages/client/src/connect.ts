@@ -1,6 +1,6 @@
 import { clearImmediate, clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Immediate, Timer } from "@raftkv/protocol/timers";
-import { Channel } from "./transport/channel.js";
+import { Channel } from "./channel.js";
 import { Client } from "./client.js";
 import { toSettings } from "./options/options.js";
 import type { GivenConnectOptions, Settings } from "./options/options.js";

@@ -5,12 +5,12 @@ export type {
   IncrementOptions,
   PutOptions,
   TouchOptions,
-} from "./options/client-options.js";
-export { Appender, type AppendCallback, type AppenderOptions } from "./appender.js";
-export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./auth/auth.js";
-export type { Password } from "./auth/credentials.js";
-export { KeyValue, type KeyValueJson } from "./key-value.js";
-export { Lease, type AttachOptions, type LeaseOptions } from "./lease.js";
+} from "./model/key-options.js";
+export { Appender, type AppendCallback, type AppenderOptions } from "./kv/appender.js";
+export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./admin/auth.js";
+export type { Password } from "./options/credentials.js";
+export { KeyValue, type KeyValueJson } from "./model/key-value.js";
+export { Lease, type AttachOptions, type LeaseOptions } from "./model/lease.js";
 export {
   LEASE_MARGIN_PERCENT,
   LEASE_MARGIN_PERCENT_MAX,
@@ -18,13 +18,18 @@ export {
   type LeaderLeaseSettings,
   type LeaderLeasesOnOptions,
   type LeaderLeasesStatus,
-} from "./leader-leases.js";
-export { Members, type AddMemberOptions, type ForcibleOptions, type MemberListOptions } from "./members.js";
+} from "./admin/leader-leases.js";
+export {
+  Members,
+  type AddMemberOptions,
+  type ForcibleOptions,
+  type MemberListOptions,
+} from "./admin/members.js";
 export type { Mirror, MirrorOptions } from "./mirror/mirror.js";
 export type { MirrorChange } from "./mirror/contents.js";
 export { Lock, type LockOptions, type TryLockOptions } from "./recipes/lock.js";
 export { Election, type ElectionOptions, type Leadership } from "./recipes/election.js";
-export { append, compare, del, get, increment, put, touch } from "./operations.js";
+export { append, compare, del, get, increment, put, touch } from "./model/operations.js";
 export type {
   Comparable,
   Comparison,
@@ -35,42 +40,42 @@ export type {
   PutFields,
   Selection,
   TouchFields,
-} from "./operations.js";
+} from "./model/operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
-export type { ExpiringKey } from "./expiring-keys.js";
+export type { ExpiringKey } from "./kv/expiring-keys.js";
 export { Queue } from "./queue/queue.js";
 export { Worker } from "./queue/worker.js";
 export type { DeadJob, QueueCounts } from "./queue/inspect.js";
 export type { Job, JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue/queue-options.js";
 export { Stream } from "./stream/stream.js";
-export { StreamReading } from "./stream/reading.js";
+export { StreamReading } from "./reading/reading.js";
 export { StreamWriter, type StreamWriterOptions, type WriterCallback } from "./stream/writer.js";
-export { StreamRecord, recordsOfKey, streamOfKey } from "./stream/records.js";
-export type { NewRecord, RecordHeaders, StreamRecordJson } from "./stream/records.js";
+export { StreamRecord, recordsOfKey, streamOfKey } from "./model/records.js";
+export type { NewRecord, RecordHeaders, StreamRecordJson } from "./model/records.js";
 export type { AppendResult } from "./calls/append-call.js";
 export type { StreamConsumeOptions } from "./consumer/consume.js";
-export type { ConsumerLag } from "./consumer/lag.js";
+export type { ConsumerLag } from "./stream/lag.js";
 export type { RecordHandler } from "./consumer/consumer.js";
-export type { StreamPlace, StreamReadOptions, StreamStart } from "./stream/read-plan.js";
-export type { StreamInfo } from "./stream/stream-info.js";
+export type { StreamPlace, StreamReadOptions, StreamStart } from "./reading/read-plan.js";
+export type { StreamInfo } from "./reading/stream-info.js";
 export type {
   AppendConditions,
   StreamAppendOptions,
   StreamCreateOptions,
   StreamInfoOptions,
   StreamListOptions,
-} from "./stream/stream-options.js";
-export { Txn, txn, type TxnResult } from "./txn.js";
-export type { JsonOptions, JsonValues } from "./values/json-values.js";
-export type { Schema } from "./values/schema.js";
+} from "./model/stream-options.js";
+export { Txn, txn, type TxnResult } from "./model/txn.js";
+export type { JsonOptions, JsonValues } from "./recipes/json-values.js";
+export type { Schema } from "./model/schema.js";
 export { Watch, type WatchEndReason, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";
-export type { Bytes, KindOf } from "./bytes.js";
-export type { Range } from "./key-range.js";
+export type { Bytes, KindOf } from "./base/bytes.js";
+export type { Range } from "./model/key-range.js";
 export type { ConnectOptions, DeleteOptions, GetOptions, RequestOptions } from "./options/options.js";
-export type { CountOptions, RangeOptions, RangeResult } from "./range-query.js";
-export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./results.js";
-export type { TlsOptions } from "./transport/tls-options.js";
+export type { CountOptions, RangeOptions, RangeResult } from "./kv/range-query.js";
+export type { Catalog, DeleteResult, IncrementResult, LeaseStatus, PutResult } from "./model/results.js";
+export type { TlsOptions } from "./options/tls-options.js";
 export { dialErrorOf, tlsErrorOfAnswer } from "./transport/dial-errors.js";
 export {
   ERRORS,

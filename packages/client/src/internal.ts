@@ -1,6 +1,6 @@
 // What raftkv's other packages need from the client. Nothing here is promised to programs.
-export { expiringKeysAt } from "./expiring-keys.js";
+export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
-export { toOperation, txn } from "./txn.js";
+export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { connectOnly } from "./connect.js";

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { encodeJson } from "../dist/values/schema.js";
+import { encodeJson } from "../dist/model/schema.js";
 import { warningsOf } from "./support/warnings.js";
 
 class Secret {

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Renewals } from "../dist/requests/renewals.js";
+import { Renewals } from "../dist/base/renewals.js";
 
 const DAY_MS = 86_400_000;
 

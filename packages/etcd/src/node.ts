@@ -1,7 +1,7 @@
 // This 0.2.0 entry point re-exports `@raftkv/node` with etcd's API enabled. New programs use `raftkv/node`.
 import * as plain from "@raftkv/node";
 import type { NodeOptions, NodeParts, RunningNode, TestCluster, TestClusterOptions } from "@raftkv/node";
-import { etcdApi } from "./api/etcd-api.js";
+import { etcdApi } from "./etcd-api.js";
 
 export * from "@raftkv/node";
 

@@ -1,8 +1,8 @@
 import { constants } from "node:os";
-import { CliError, usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import { requireCluster, requireNode } from "./directory.js";
-import { signalNode, waitUntilGone } from "./running.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import { requireCluster, requireNode } from "../cluster-dir/directory.js";
+import { signalNode, waitUntilGone } from "../cluster-dir/running.js";
 
 /** The signals that terminate a node. After sending one, `killNode` waits for the process to exit. */
 const DEADLY: readonly NodeJS.Signals[] = ["SIGKILL", "SIGTERM", "SIGINT", "SIGQUIT", "SIGABRT"];

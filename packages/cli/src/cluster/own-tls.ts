@@ -1,5 +1,5 @@
 import type { NodeOptions } from "@raftkv/node";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { findTls } from "../connect/tls.js";
 import type { Tls } from "../connect/tls.js";
 import type { Environment } from "./node-environment.js";

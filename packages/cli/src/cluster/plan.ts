@@ -1,6 +1,6 @@
-import { splitAddress } from "../connect/address.js";
-import { usageError } from "../errors.js";
-import type { ClusterNode, ClusterSettings, ClusterState } from "./directory.js";
+import { splitAddress } from "../base/address.js";
+import { usageError } from "../base/errors.js";
+import type { ClusterNode, ClusterSettings, ClusterState } from "../cluster-dir/directory.js";
 import { findFreePorts } from "./ports.js";
 import type { WantedPort } from "./ports.js";
 

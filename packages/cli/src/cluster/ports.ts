@@ -1,10 +1,10 @@
 import { readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { createServer } from "node:net";
-import { splitAddress } from "../connect/address.js";
-import type { AddressParts } from "../connect/address.js";
-import { CliError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import { commandLineOf } from "./process.js";
+import { splitAddress } from "../base/address.js";
+import type { AddressParts } from "../base/address.js";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import { commandLineOf } from "../cluster-dir/process.js";
 
 const LISTEN_STATE = "0A";
 const COMMAND_CHARACTERS_MAX = 40;

@@ -1,9 +1,9 @@
 import type { NodeStatus } from "@raftkv/node";
 import type { Tls } from "../connect/tls.js";
-import { nodeLogPath } from "./directory.js";
-import type { ClusterNode } from "./directory.js";
+import { nodeLogPath } from "../cluster-dir/directory.js";
+import type { ClusterNode } from "../cluster-dir/directory.js";
 import { lastProgress } from "./last-words.js";
-import { probeStatus } from "./probe.js";
+import { probeStatus } from "../connect/probe.js";
 import type { StartedNode } from "./spawn.js";
 
 /**

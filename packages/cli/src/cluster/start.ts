@@ -1,8 +1,8 @@
 import { existsSync, readdirSync } from "node:fs";
 import { formatDuration } from "../input/duration.js";
-import { CliError, usageError } from "../errors.js";
-import { EXIT, isExitCode } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT, isExitCode } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
 import type { Tls } from "../connect/tls.js";
 import {
   nodeLogPath,
@@ -12,22 +12,22 @@ import {
   updateCluster,
   withNode,
   writeCluster,
-} from "./directory.js";
-import { withClusterLock } from "./lock.js";
-import type { ClusterNode, ClusterState } from "./directory.js";
-import { makeDirectory, removeEmpty } from "./make-directory.js";
+} from "../cluster-dir/directory.js";
+import { withClusterLock } from "../cluster-dir/lock.js";
+import type { ClusterNode, ClusterState } from "../cluster-dir/directory.js";
+import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
 import { withLogStyle } from "./node-environment.js";
 import type { Environment, LogReader } from "./node-environment.js";
 import { tlsOfNodes } from "./own-tls.js";
 import { checkResumed, checkWish, planCluster, wantedPorts } from "./plan.js";
 import type { ClusterWish } from "./plan.js";
 import { requireFreePorts } from "./ports.js";
-import { probeReady } from "./probe.js";
+import { probeReady } from "../connect/probe.js";
 import { Recovery, lateLine, recoveryLine } from "./recovery.js";
-import { isRunning, runningNodes, waitUntilGone } from "./running.js";
+import { isRunning, runningNodes, waitUntilGone } from "../cluster-dir/running.js";
 import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
-import { waitUntil } from "./wait.js";
+import { waitUntil } from "../cluster-dir/wait.js";
 
 /** A node can take one second to report that it is not ready, so a probe must wait longer than that. */
 const PROBE_TIMEOUT_MS = 1_500;

@@ -1,7 +1,7 @@
 import { statSync } from "node:fs";
-import { requireCluster, updateCluster } from "./directory.js";
-import type { ClusterNode, ClusterState } from "./directory.js";
-import { isRunning, signalNode, waitUntilGone } from "./running.js";
+import { requireCluster, updateCluster } from "../cluster-dir/directory.js";
+import type { ClusterNode, ClusterState } from "../cluster-dir/directory.js";
+import { isRunning, signalNode, waitUntilGone } from "../cluster-dir/running.js";
 
 const KILL_LIMIT_MS = 5_000;
 

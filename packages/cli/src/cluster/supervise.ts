@@ -1,10 +1,10 @@
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Tls } from "../connect/tls.js";
-import { nodeLogPath, readClusterOrNull } from "./directory.js";
-import type { ClusterNode } from "./directory.js";
-import { isListening } from "./probe.js";
-import { isRunning } from "./running.js";
+import { nodeLogPath, readClusterOrNull } from "../cluster-dir/directory.js";
+import type { ClusterNode } from "../cluster-dir/directory.js";
+import { isListening } from "../connect/probe.js";
+import { isRunning } from "../cluster-dir/running.js";
 import { describeEnding } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import type { StartedCluster } from "./start.js";

@@ -1,12 +1,11 @@
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import type { Heading } from "../commands.js";
-import type { Chosen, Context } from "../context.js";
-import { usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
-import { contentsOf } from "../export-format.js";
+import type { Chosen, Context, Heading } from "../base/context.js";
+import { usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
+import { contentsOf } from "../export/export-format.js";
 import { whatWasMissed } from "../export/missed-keys.js";
 import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
@@ -15,7 +14,7 @@ import { counted, wholeNumber } from "../input/numbers.js";
 import { demandReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
-import { spanOf } from "./kv/chunks.js";
+import { spanOf } from "../export/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
 interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {

@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../context.js";
+import type { Chosen, Context } from "../base/context.js";
 import { delCommand } from "./kv/del.js";
 import { getCommand } from "./kv/get.js";
 import { incrCommand } from "./kv/incr.js";

@@ -12,12 +12,12 @@ import type { RawNodeOptions } from "@raftkv/node/configuration";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv, Options } from "yargs";
 import { unescapeText } from "../input/arguments.js";
-import type { Action, Chosen, Context } from "../context.js";
+import type { Action, Chosen, Context } from "../base/context.js";
 import { EMBEDDED_VARIABLE } from "../embed/channel.js";
-import { CliError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
-import { withNodeErrors } from "../node-errors.js";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
+import { withNodeErrors } from "../base/node-errors.js";
 import { say, sayTable } from "../output/output.js";
 import { flagOption, textOption } from "../input/shared-options.js";
 

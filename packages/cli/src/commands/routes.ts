@@ -1,8 +1,8 @@
 import type { Argv } from "yargs";
 import { shownBytes } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
-import type { Chosen, Context } from "../context.js";
-import { EXIT } from "../exit-codes.js";
+import type { Chosen, Context } from "../base/context.js";
+import { EXIT } from "../base/exit-codes.js";
 import { bytesFields, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption } from "../input/shared-options.js";
 

@@ -1,14 +1,13 @@
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
-import type { Heading } from "../commands.js";
 import { CLIENT_DIR } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { clusterOptions, jsonOption, textOption } from "../input/shared-options.js";
-import type { Chosen, Context } from "../context.js";
-import { usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
+import type { Chosen, Context, Heading } from "../base/context.js";
+import { usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
 import { unescapeText } from "../input/arguments.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseLongDuration } from "../input/duration.js";

@@ -1,11 +1,11 @@
 import type { Client, ConnectOptions } from "@raftkv/client";
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint, wantedCluster } from "./endpoints.js";
 import type { ClusterIdArgument } from "./endpoints.js";
-import { CliError } from "../errors.js";
-import { EXIT, isExitCode } from "../exit-codes.js";
-import type { ExitCode } from "../exit-codes.js";
+import { CliError } from "../base/errors.js";
+import { EXIT, isExitCode } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
 import { findLogin, withLoginHint } from "./login.js";
 import type { LoginArguments } from "./login.js";
 import { PasswordSource } from "./password-source.js";

@@ -1,10 +1,10 @@
 import { dirname, resolve } from "node:path";
 import { parseEndpointList } from "@raftkv/client/endpoints";
 import { unescapeText } from "../input/arguments.js";
-import { clusterIdIn } from "../cluster/cluster-id.js";
-import { findCluster, readCluster, requireCluster } from "../cluster/directory.js";
-import { runningNodes } from "../cluster/running.js";
-import { usageError } from "../errors.js";
+import { clusterIdIn } from "../cluster-dir/cluster-id.js";
+import { findCluster, readCluster, requireCluster } from "../cluster-dir/directory.js";
+import { runningNodes } from "../cluster-dir/running.js";
+import { usageError } from "../base/errors.js";
 import { CLIENT_DIR, clientFile, readEndpoints } from "./client-folder.js";
 import { shellWord } from "../output/shell-word.js";
 

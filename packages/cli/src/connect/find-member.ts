@@ -1,8 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "@raftkv/node";
-import { Late, statusAlong } from "../cluster/probe.js";
-import type { Probe, Question } from "../cluster/probe.js";
-import { normalAddress } from "./address.js";
+import { Late, statusAlong } from "./probe.js";
+import type { Probe, Question } from "./probe.js";
+import { normalAddress } from "../base/address.js";
 import { RelayRefused } from "./route.js";
 import type { Route } from "./route.js";
 

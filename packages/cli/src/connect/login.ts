@@ -1,8 +1,8 @@
 import { statSync } from "node:fs";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Context } from "../context.js";
-import { usageError } from "../errors.js";
+import type { Context } from "../base/context.js";
+import { usageError } from "../base/errors.js";
 import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { fileArgument } from "../input/directory-argument.js";

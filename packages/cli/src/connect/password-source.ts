@@ -1,4 +1,4 @@
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 import { awaitNewPassword, hasPasswordFile, latestLogin } from "./login.js";
 import type { Login, LoginArguments } from "./login.js";
 

@@ -1,6 +1,6 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as requestInClear } from "node:http";
-import { splitAddress } from "./address.js";
+import { splitAddress } from "../base/address.js";
 import { requestOver } from "./tls.js";
 import type { Tls } from "./tls.js";
 

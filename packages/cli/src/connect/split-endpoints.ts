@@ -1,4 +1,4 @@
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 
 const FLAG = "--endpoints";
 const HAS_PORT = /:\d+\/?(?:,|$)/;

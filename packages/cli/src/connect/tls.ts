@@ -5,9 +5,9 @@ import type { SecureContext } from "node:tls";
 import { parseEndpointList } from "@raftkv/client/endpoints";
 import { PemError, wholeCertificates } from "@raftkv/node/files";
 import { unescapeText } from "../input/arguments.js";
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 import { fileArgument } from "../input/directory-argument.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { CLIENT_DIR, clientFile } from "./client-folder.js";
 
 export interface TlsArguments {

@@ -4,7 +4,7 @@ import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
 import { runNode } from "@raftkv/node";
 import type { NodeOptions } from "@raftkv/node";
-import { ENDING_SIGNALS } from "../ending-signals.js";
+import { ENDING_SIGNALS } from "../base/ending-signals.js";
 import { CHANNEL_FD } from "./channel.js";
 
 /** Runs a node until its channel to the service closes. */

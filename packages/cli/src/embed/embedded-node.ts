@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/client";
 import type { Client, ConnectOptions, RequestOptions } from "@raftkv/client";
 import { connectOnly } from "@raftkv/client/internal";
-import { probeVoting } from "../cluster/probe.js";
+import { probeVoting } from "../connect/probe.js";
 import type { Tls } from "../connect/tls.js";
 import type { Log } from "./node-process.js";
 import { readOptions } from "./options.js";

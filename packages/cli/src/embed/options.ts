@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { KNOBS, environmentNameOf, flagOf, parseNodeOptions } from "@raftkv/node/configuration";
 import type { KnobName, RawNodeOptions } from "@raftkv/node/configuration";
-import { isLoopback, splitAddress } from "../connect/address.js";
+import { isLoopback, splitAddress } from "../base/address.js";
 import type { Environment } from "../cluster/node-environment.js";
 import { EmbedError } from "./errors.js";
 import type { EmbedOptions, EmbedSettings } from "./types.js";

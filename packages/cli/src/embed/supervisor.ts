@@ -1,11 +1,11 @@
 import { closeSync } from "node:fs";
 import { join } from "node:path";
 import { tryLock } from "fs-native-extensions";
-import { normalAddress } from "../connect/address.js";
-import { tryOpenLocked } from "../cluster/lock.js";
-import { makeDirectory } from "../cluster/make-directory.js";
+import { normalAddress } from "../base/address.js";
+import { tryOpenLocked } from "../cluster-dir/lock.js";
+import { makeDirectory } from "../cluster-dir/make-directory.js";
 import { describeEnding } from "../cluster/spawn.js";
-import { EXIT } from "../exit-codes.js";
+import { EXIT } from "../base/exit-codes.js";
 import { EmbedError } from "./errors.js";
 import { startProcess } from "./node-process.js";
 import type { Launch, NodeProcess } from "./node-process.js";

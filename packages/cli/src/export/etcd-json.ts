@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
-import { usageError } from "../errors.js";
-import type { CliError } from "../errors.js";
-import { endLine, headLine } from "../export-format.js";
+import { usageError } from "../base/errors.js";
+import type { CliError } from "../base/errors.js";
+import { endLine, headLine } from "./export-format.js";
 import { counted } from "../input/numbers.js";
 import { readValue } from "../input/standard-input.js";
 import { decodeText, encodingOf, whyNoText } from "../input/text.js";

@@ -1,8 +1,8 @@
 import { recordsOfKey, streamOfKey } from "@raftkv/client";
 import type { Client, KeyValue, StreamInfo } from "@raftkv/client";
-import { chunksOf, countOrdinary, streamsIn } from "../commands/kv/chunks.js";
-import type { Span } from "../commands/kv/chunks.js";
-import { endLine, entryLine, headLine } from "../export-format.js";
+import { chunksOf, countOrdinary, streamsIn } from "./chunks.js";
+import type { Span } from "./chunks.js";
+import { endLine, entryLine, headLine } from "./export-format.js";
 import { Lifetimes } from "./lifetimes.js";
 import { recordLine, streamLine } from "./stream-lines.js";
 

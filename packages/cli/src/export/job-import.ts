@@ -3,7 +3,7 @@
 import { compare } from "@raftkv/client";
 import type { Compare } from "@raftkv/client/internal";
 import { decodeJob, isEntryName } from "@raftkv/client/queue-layout";
-import type { ExportEntry } from "../input/export-reader.js";
+import type { ExportEntry } from "./export-reader.js";
 import { counted } from "../input/numbers.js";
 import type { KeyBatches } from "./key-batches.js";
 import { ifAbsent } from "./key-changes.js";

@@ -2,7 +2,7 @@ import { compare, put, streamOfKey } from "@raftkv/client";
 import type { Operation } from "@raftkv/client";
 import type { Compare } from "@raftkv/client/internal";
 import { toOperation, txn } from "@raftkv/client/internal";
-import type { ExportEntry } from "../input/export-reader.js";
+import type { ExportEntry } from "./export-reader.js";
 import type { KeyChange } from "./key-batches.js";
 import { naming, quoted } from "./naming.js";
 

@@ -1,6 +1,6 @@
 import type { Client } from "@raftkv/client";
 import { queueOfTimeStream } from "@raftkv/client/internal";
-import type { ExportEntry } from "../input/export-reader.js";
+import type { ExportEntry } from "./export-reader.js";
 import { JobImport } from "./job-import.js";
 import type { KeyBatches } from "./key-batches.js";
 import { changeOf, ifAbsent } from "./key-changes.js";

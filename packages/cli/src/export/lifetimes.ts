@@ -1,8 +1,8 @@
 import type { Client, ExpiringKey, KeyValue } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
 import { counted } from "../input/numbers.js";
-import { isIn, unlessTooOld } from "../commands/kv/chunks.js";
-import type { Span } from "../commands/kv/chunks.js";
+import { isIn, unlessTooOld } from "./chunks.js";
+import type { Span } from "./chunks.js";
 
 type Remaining = ReadonlyMap<string, number>;
 

@@ -1,5 +1,5 @@
-import { usageError } from "../errors.js";
-import type { CliError } from "../errors.js";
+import { usageError } from "../base/errors.js";
+import type { CliError } from "../base/errors.js";
 import { repeatedField } from "../input/repeated-field.js";
 import { describeLoneSurrogate, hasLoneSurrogate } from "../input/text.js";
 import { textOf } from "../output/output.js";

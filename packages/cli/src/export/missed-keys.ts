@@ -1,6 +1,6 @@
 import type { Client } from "@raftkv/client";
-import { spanOf } from "../commands/kv/chunks.js";
-import type { Span } from "../commands/kv/chunks.js";
+import { spanOf } from "./chunks.js";
+import type { Span } from "./chunks.js";
 import { quoted } from "./naming.js";
 
 /** What an export asked for, and whether it found anything. */

@@ -1,6 +1,6 @@
 import { KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
-import { spanOf } from "../commands/kv/chunks.js";
+import { spanOf } from "../export/chunks.js";
 import { naming, quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 

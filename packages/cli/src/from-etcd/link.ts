@@ -2,8 +2,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Auth, GrpcClient, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { CallOptions, Id, Init, Method } from "@raftkv/etcd";
 import type { Tls } from "../connect/tls.js";
-import { CliError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import type { EtcdRange } from "./all-keys.js";
 
 const RETRY_MS = 250;

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import { flagOption, textOption } from "../input/shared-options.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { bytesOf } from "../input/arguments.js";
 
 /** How far above etcd's revision the target starts. The gap is so large that etcd cannot catch up during an import. */

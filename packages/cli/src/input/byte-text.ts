@@ -1,5 +1,5 @@
 import { bytesOf, unescapeText } from "./arguments.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { decodeText, encodingOf } from "./text.js";
 import { textOf } from "../output/output.js";
 

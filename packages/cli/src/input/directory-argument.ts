@@ -1,7 +1,7 @@
 import { ConfigurationError, demandMounted, directoryPath, filePath } from "@raftkv/node/files";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../context.js";
-import { usageError } from "../errors.js";
+import type { Context } from "../base/context.js";
+import { usageError } from "../base/errors.js";
 
 type World = Pick<Context, "cwd" | "env">;
 

@@ -1,6 +1,6 @@
 import { millisecondsOf } from "@raftkv/node/duration";
 import { unescapeText } from "./arguments.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 
 /** The longest delay that a timer supports. Node.js fires a timer of 2^31 ms or more immediately (J). */
 const DURATION_MS_MAX = 2 ** 31 - 1;

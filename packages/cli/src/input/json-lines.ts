@@ -1,5 +1,5 @@
-import { CliError, usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import { ENCODING_BYTES, decodeText, encodingOf, whyNoText } from "./text.js";
 import type { TextEncoding } from "./text.js";
 

@@ -3,7 +3,7 @@ import type { Argv } from "yargs";
 import { argumentBytes } from "./byte-text.js";
 import type { Encoding } from "./byte-text.js";
 import { flagOption } from "./shared-options.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 
 export interface KeyArguments {
   readonly key: string;

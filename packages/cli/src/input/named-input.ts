@@ -1,10 +1,10 @@
 import { open, readdir, stat } from "node:fs/promises";
 import { Readable, pipeline } from "node:stream";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
-import { CliError, usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import { HEAD_BYTES, describeDirectory, kindOf, roughKindOf } from "./file-kinds.js";
 import type { FileKind } from "./file-kinds.js";
 import { chunksOf } from "./json-lines.js";

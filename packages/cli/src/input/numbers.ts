@@ -1,5 +1,5 @@
 import { unescapeText } from "./arguments.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 
 /** Parses a decimal integer of at least `min`. @throws {CliError} USAGE. */
 export function wholeNumber(option: string, shielded: string, min = 0): number {

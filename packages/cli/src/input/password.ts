@@ -2,10 +2,10 @@ import { createReadStream, openSync } from "node:fs";
 import { Writable } from "node:stream";
 import type { Readable } from "node:stream";
 import { unescapeText } from "./arguments.js";
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 import { fileArgument } from "./directory-argument.js";
-import { endBy } from "../ending-signals.js";
-import { usageError } from "../errors.js";
+import { endBy } from "../base/ending-signals.js";
+import { usageError } from "../base/errors.js";
 import { isStandardInput } from "./standard-input.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import { ENCODINGS } from "./byte-text.js";
-import { DEFAULT_DIRECTORY } from "../cluster/directory.js";
+import { DEFAULT_DIRECTORY } from "../cluster-dir/directory.js";
 
 export const jsonOption = {
   type: "boolean",

@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import { Readable } from "node:stream";
-import { CliError, usageError } from "../errors.js";
-import { EXIT } from "../exit-codes.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import { kindOf } from "./file-kinds.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { decodeText, encodingOf, whyNoText } from "./text.js";
 
 /** Reads a small file in UTF-8 or UTF-16, with any line endings. @throws {CliError} BAD_INPUT if the file is not text. */

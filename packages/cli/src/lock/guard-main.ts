@@ -5,7 +5,7 @@
 import { write } from "node:fs";
 import { createInterface } from "node:readline";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { ENDING_SIGNALS } from "../ending-signals.js";
+import { ENDING_SIGNALS } from "../base/ending-signals.js";
 import { MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
 import { Work, findByMark } from "./work.js";

@@ -1,12 +1,7 @@
 import { once } from "node:events";
 import { visible, visibleLines } from "@raftkv/node/visible-text";
-import type { ErrorReport } from "../errors.js";
-
-/** A command's output streams. Data goes to `out`, and diagnostics go to `err`. */
-export interface Output {
-  readonly out: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
-  readonly err: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
-}
+import type { Output } from "../base/context.js";
+import type { ErrorReport } from "../base/errors.js";
 
 export function say(output: Output, line: string): void {
   output.out.write(`${line}\n`);

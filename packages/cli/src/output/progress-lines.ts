@@ -1,6 +1,6 @@
 import { ProgressBar } from "./progress-bar.js";
 import type { ProgressBarOptions } from "./progress-bar.js";
-import type { Output } from "./output.js";
+import type { Output } from "../base/context.js";
 
 const LINE_EVERY_MS = 5_000;
 

@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import type { MemberInfo } from "@raftkv/client";
 import { visible } from "@raftkv/node/visible-text";
 import { clientFile } from "../connect/client-folder.js";
-import type { Context } from "../context.js";
+import type { Context } from "../base/context.js";
 
 /** Returns the setup directory that contains the client folder in use, or null. */
 function setupDirectoryOf(context: Context): string | null {

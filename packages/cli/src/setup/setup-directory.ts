@@ -4,7 +4,7 @@ import { existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { wholeCertificates } from "@raftkv/node/files";
 import { CLIENT_FILES } from "../connect/client-folder.js";
-import { usageError } from "../errors.js";
+import { usageError } from "../base/errors.js";
 import { readTextFile } from "../input/text-file.js";
 import { Authority } from "./authority.js";
 import { REMOVED, clientFolder, membersFile, nodeFolder } from "./folders.js";

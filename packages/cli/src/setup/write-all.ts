@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { lstatSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { makeDirectory, removeEmpty } from "../cluster/make-directory.js";
-import { usageError } from "../errors.js";
+import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
+import { usageError } from "../base/errors.js";
 
 /** A folder's files and subfolders, by name. */
 export interface Folder {

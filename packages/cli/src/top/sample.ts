@@ -1,9 +1,9 @@
-import { probeMetrics } from "../cluster/probe.js";
+import { probeMetrics } from "../connect/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
-import { requireAccess, readNodeRows } from "../output/node-table.js";
-import type { NodeRow } from "../output/node-table.js";
-import { throughOf } from "../output/node-warnings.js";
+import { requireAccess, readNodeRows } from "../connect/node-table.js";
+import type { NodeRow } from "../connect/node-table.js";
+import { throughOf } from "../connect/node-warnings.js";
 import type { Tls } from "../connect/tls.js";
 import { MetricsText } from "./metrics-text.js";
 

@@ -1,7 +1,7 @@
 import type * as clientPackage from "@raftkv/client";
 import type { Client, Operation, Range, Txn } from "@raftkv/client";
-import { usageError } from "../errors.js";
-import type { CliError } from "../errors.js";
+import { usageError } from "../base/errors.js";
+import type { CliError } from "../base/errors.js";
 
 export type Keys = Uint8Array | Range<Uint8Array>;
 

@@ -11,12 +11,12 @@ import {
   updateCluster,
   withNode,
   writeCluster,
-} from "../../dist/cluster/directory.js";
-import { withClusterLock } from "../../dist/cluster/lock.js";
+} from "../../dist/cluster-dir/directory.js";
+import { withClusterLock } from "../../dist/cluster-dir/lock.js";
 import { findFreePorts, listenFault, portHolder, requireFreePorts } from "../../dist/cluster/ports.js";
-import { isAlive, nodeProcessState } from "../../dist/cluster/process.js";
+import { isAlive, nodeProcessState } from "../../dist/cluster-dir/process.js";
 import { nextSteps } from "../../dist/commands/cluster/start.js";
-import { CliError } from "../../dist/errors.js";
+import { CliError } from "../../dist/base/errors.js";
 import { raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
@@ -53,7 +53,7 @@ describe("the cluster file", () => {
 
   it("is on the disk before it takes its name, so that none is empty when power was lost", function () {
     const trace = join(directory(), "trace");
-    const source = new URL("../../dist/cluster/directory.js", import.meta.url).href;
+    const source = new URL("../../dist/cluster-dir/directory.js", import.meta.url).href;
     const script = `import { writeCluster } from ${JSON.stringify(source)};
       writeCluster(process.argv[1], { nodes: [${JSON.stringify(NODE)}], stopRequested: false });`;
     const strace = ["-f", "-y", "-e", "trace=fsync,fdatasync,rename,renameat,renameat2", "-o", trace];
@@ -139,7 +139,7 @@ describe("the cluster file", () => {
   });
 
   it("is not judged by the pid in the lock's file: the kernel has the lock as long as its process lives", async () => {
-    const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../dist/cluster/lock.js", import.meta.url).href)};
+    const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../dist/cluster-dir/lock.js", import.meta.url).href)};
       await withClusterLock(process.argv[1], async () => { console.log("held"); await new Promise(() => setInterval(() => {}, 1000)); });`;
     const args = ["--input-type=module", "-e", script, directory()];
     const holder = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });

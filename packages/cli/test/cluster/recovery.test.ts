@@ -2,7 +2,7 @@ import { appendFileSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { expect } from "chai";
 import { PATIENCE_MS } from "@raftkv/kit";
-import { nodeLogPath, readCluster, writeCluster } from "../../dist/cluster/directory.js";
+import { nodeLogPath, readCluster, writeCluster } from "../../dist/cluster-dir/directory.js";
 import type { StartedNode } from "../../dist/cluster/spawn.js";
 import { waitUntilServing } from "../../dist/cluster/start.js";
 import type { StartedCluster } from "../../dist/cluster/start.js";

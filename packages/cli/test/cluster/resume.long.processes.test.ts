@@ -2,7 +2,7 @@ import { closeSync, mkdirSync, openSync, renameSync, rmSync, writeSync } from "n
 import { join } from "node:path";
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
-import { writeCluster } from "../../dist/cluster/directory.js";
+import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 /** Leaves what `cluster start`, a put and `cluster stop` leave, without the three processes that this would take. */

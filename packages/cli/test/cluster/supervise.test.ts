@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { PATIENCE_MS } from "@raftkv/kit";
-import { writeCluster } from "../../dist/cluster/directory.js";
+import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import type { StartedNode } from "../../dist/cluster/spawn.js";
 import { watchNodes } from "../../dist/cluster/supervise.js";
 import { temporaryDirectory } from "../support/temporary.js";

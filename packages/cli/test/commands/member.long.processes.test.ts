@@ -5,7 +5,7 @@ import type { MemberInfo } from "@raftkv/client";
 import { freePorts } from "@raftkv/node";
 import { until } from "@raftkv/kit";
 import { kindOf } from "../../dist/input/member-kind.js";
-import { startLine } from "../../dist/output/member-start.js";
+import { startLine } from "../../dist/commands/member-start.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { startCommand } from "../support/process.js";

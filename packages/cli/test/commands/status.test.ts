@@ -1,7 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { writeCluster } from "../../dist/cluster/directory.js";
+import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import { answerJson, deadEndpoint, fakeNode, statusOf } from "../support/fake-node.js";
 import type { FakeNode } from "../support/fake-node.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { itLong, pemFile, temporaryDirectory, until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
-import { startLine } from "../../dist/output/member-start.js";
+import { startLine } from "../../dist/commands/member-start.js";
 import type { Tls } from "../../dist/connect/tls.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { writeCluster } from "../../dist/cluster/directory.js";
+import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import { raftkv } from "../support/captured.js";
 import type { Captured } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";

@@ -8,7 +8,7 @@ import { nodeFileTrace } from "@vercel/nft";
 import { expect } from "chai";
 import { rolldown } from "rolldown";
 import { PATIENCE_MS, closeWithTest, httpGet, itLong, temporaryDirectory, until } from "@raftkv/kit";
-import { probeStatus } from "../../dist/cluster/probe.js";
+import { probeStatus } from "../../dist/connect/probe.js";
 import { embedNode } from "../../dist/server/embed.js";
 import type { EmbedLogger, EmbedOptions, EmbedState } from "../../dist/server/embed.js";
 import { nodeOf, nodesOf, planMembers } from "./members.js";

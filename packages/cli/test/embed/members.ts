@@ -2,7 +2,7 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { PATIENT, closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { freePorts } from "@raftkv/node";
-import { nodeProcessState, sendSignal } from "../../dist/cluster/process.js";
+import { nodeProcessState, sendSignal } from "../../dist/cluster-dir/process.js";
 import type { EmbedOptions } from "../../dist/server/embed.js";
 
 /** Returns the options of `count` members, which are named a, b and c. Their nodes and files end with the test. */

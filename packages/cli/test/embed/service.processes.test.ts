@@ -6,7 +6,7 @@ import { expect } from "chai";
 import { connect } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, itLong, until } from "@raftkv/kit";
 import { tuning } from "../../dist/cluster/node-environment.js";
-import { commandLineOf, sendSignal } from "../../dist/cluster/process.js";
+import { commandLineOf, sendSignal } from "../../dist/cluster-dir/process.js";
 import type { EmbedOptions } from "../../dist/server/embed.js";
 import { nodeOf, nodesOf, planMembers } from "./members.js";
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
-import { CliError } from "../../dist/errors.js";
+import { CliError } from "../../dist/base/errors.js";
 import { readValue } from "../../dist/input/standard-input.js";
 import { raftkv } from "../support/captured.js";
 import { deadEndpoint } from "../support/fake-node.js";

@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect } from "chai";
-import type { Context } from "../../dist/context.js";
+import type { Context } from "../../dist/base/context.js";
 import { newPassword } from "../../dist/input/password.js";
 
 /** Types the same bytes at every question. */

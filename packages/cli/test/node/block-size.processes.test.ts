@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
-import { probeReady } from "../../dist/cluster/probe.js";
+import { probeReady } from "../../dist/connect/probe.js";
 import { oneNodeArguments } from "../support/one-node.js";
 
 const BIN = fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url));

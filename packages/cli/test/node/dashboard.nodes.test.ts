@@ -64,7 +64,7 @@ describe("contrib/prometheus/grafana-dashboard.json", () => {
         .flatMap(({ expr }) => found(expr, /code![=~]"(.*?)"/g).flatMap((codes) => codes.split("|")));
     const refusals = "raftkv_client_refusals_total";
     expect(served.get(refusals)).to.include.members(leftOut(refusals).map((code) => `code="${code}"`));
-    const statuses = found(read("packages/etcd/src/grpc/status.ts"), /^ {2}(\w+): \d+,/gm);
+    const statuses = found(read("packages/etcd/src/wire/status.ts"), /^ {2}(\w+): \d+,/gm);
     expect(statuses).to.include.members(leftOut("raftkv_etcd_calls_total"));
   });
 

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { spawn } from "node:child_process";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeReady } from "../../dist/cluster/probe.js";
+import { probeReady } from "../../dist/connect/probe.js";
 import { hasTerminals, onTerminal } from "../support/log-readers.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";

@@ -1,7 +1,7 @@
 import { get } from "node:http";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
+import { probeHealth, probeReady } from "../../dist/connect/probe.js";
 import { behindPipe, behindSocket, hasTerminals, onTerminal } from "../support/log-readers.js";
 import type { ReadProcess } from "../support/log-readers.js";
 import { metricsOf } from "../support/metrics.js";

@@ -3,7 +3,7 @@ import { closeSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { PATIENCE_MS, itLong, until } from "@raftkv/kit";
-import { probeHealth, probeReady } from "../../dist/cluster/probe.js";
+import { probeHealth, probeReady } from "../../dist/connect/probe.js";
 import { oneNodeArguments } from "../support/one-node.js";
 import { RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";

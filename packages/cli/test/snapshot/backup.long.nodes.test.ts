@@ -9,7 +9,7 @@ import { formatHostPort } from "@raftkv/node";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, metricOf, until } from "@raftkv/kit";
-import { probeStatus } from "../../dist/cluster/probe.js";
+import { probeStatus } from "../../dist/connect/probe.js";
 import { raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
 

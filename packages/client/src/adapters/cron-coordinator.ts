@@ -1,5 +1,5 @@
 import type { Client } from "../client.js";
-import { compare, put } from "../operations.js";
+import { compare, put } from "../model/operations.js";
 import { checkArguments, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 

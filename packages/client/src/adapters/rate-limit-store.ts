@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { Client } from "../client.js";
-import { compare, increment } from "../operations.js";
+import { compare, increment } from "../model/operations.js";
 import { checkArguments, digest, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 

@@ -1,10 +1,10 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Client } from "../client.js";
-import type { KeyValue } from "../key-value.js";
-import { compare, del, get, put, touch } from "../operations.js";
+import type { KeyValue } from "../model/key-value.js";
+import { compare, del, get, put, touch } from "../model/operations.js";
 import { OptionNames } from "../options/option-names.js";
 import { toTtlMs } from "../options/options.js";
-import { decodeJson, encodeJson } from "../values/schema.js";
+import { decodeJson, encodeJson } from "../model/schema.js";
 import { checkArguments, digest, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 

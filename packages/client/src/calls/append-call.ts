@@ -1,6 +1,6 @@
 import { Op, appendLimitsOf, appendRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, Reply, TxnAppend, WireRequest } from "@raftkv/protocol";
-import type { Part } from "../stream/records.js";
+import type { Part } from "../model/records.js";
 import { SMALL_BYTES, appendBytesFault, appendTooLarge } from "./call.js";
 import type { Call } from "./call.js";
 import { TxnCall } from "./txn-call.js";

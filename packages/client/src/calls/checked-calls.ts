@@ -1,16 +1,16 @@
-import { toBytes } from "../bytes.js";
-import type { Bytes } from "../bytes.js";
-import { checkKeysAndOptions, refuseWiderRange, toKeyRange } from "../key-range.js";
-import type { Range } from "../key-range.js";
-import { toIncrement, toLeaseId, toPutExtra, toTouchExtra } from "../operations.js";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
+import { checkKeysAndOptions, refuseWiderRange, toKeyRange } from "../model/key-range.js";
+import type { Range } from "../model/key-range.js";
+import { toIncrement, toLeaseId, toPutExtra, toTouchExtra } from "../model/operations.js";
 import {
   DELETE_OPTIONS,
   GET_OPTIONS,
   INCREMENT_OPTIONS,
   PUT_OPTIONS,
   TOUCH_OPTIONS,
-} from "../options/client-options.js";
-import type { IncrementOptions, PutOptions, TouchOptions } from "../options/client-options.js";
+} from "../model/key-options.js";
+import type { IncrementOptions, PutOptions, TouchOptions } from "../model/key-options.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { isLinearizable, toCount } from "../options/options.js";
 import type { DeleteOptions, GetOptions } from "../options/options.js";

@@ -9,8 +9,8 @@ import type {
   TxnIncrement,
   WireRequest,
 } from "@raftkv/protocol";
-import type { Bytes } from "../bytes.js";
-import { KeyValue, keyValueFromReply } from "../key-value.js";
+import type { Bytes } from "../base/bytes.js";
+import { KeyValue, keyValueFromReply } from "../model/key-value.js";
 import type { Route } from "../transport/leader-finder.js";
 import { SMALL_BYTES, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";

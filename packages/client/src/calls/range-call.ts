@@ -1,8 +1,8 @@
 import { Op, rangeRequest } from "@raftkv/protocol";
 import type { ErrorReply, Limits, RaftKvError, RangeSelection, Reply, WireRequest } from "@raftkv/protocol";
-import type { KeyValue } from "../key-value.js";
+import type { KeyValue } from "../model/key-value.js";
 import type { Route } from "../transport/leader-finder.js";
-import { entriesFromReply } from "../range-entries.js";
+import { entriesFromReply } from "../model/range-entries.js";
 import { rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 

@@ -9,9 +9,9 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, Limits, Reply, Txn, TxnOp, TxnOpResult, WireRequest } from "@raftkv/protocol";
-import { keyValueFromReply } from "../key-value.js";
+import { keyValueFromReply } from "../model/key-value.js";
 import type { Route } from "../transport/leader-finder.js";
-import type { OperationResult, Transaction } from "../operations.js";
+import type { OperationResult, Transaction } from "../model/operations.js";
 import { SMALL_BYTES, appendBytesFault, bytesFault, rangeFault } from "./call.js";
 import type { Call } from "./call.js";
 import { WriteCall } from "./write-call.js";

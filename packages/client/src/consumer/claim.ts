@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { RENEWALS } from "../requests/renewals.js";
-import type { Lease } from "../lease.js";
+import { RENEWALS } from "../base/renewals.js";
+import type { Lease } from "../model/lease.js";
 import type { RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 

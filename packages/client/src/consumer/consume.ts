@@ -1,12 +1,12 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { toBytes } from "../bytes.js";
-import type { Bytes } from "../bytes.js";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
 import { toCount, toMilliseconds } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
-import { FOLLOW_NAMES, toReadPlan } from "../stream/read-plan.js";
-import type { StreamReadOptions } from "../stream/read-plan.js";
-import type { StreamContext } from "../stream/stream-context.js";
+import { FOLLOW_NAMES, toReadPlan } from "../reading/read-plan.js";
+import type { StreamReadOptions } from "../reading/read-plan.js";
+import type { StreamContext } from "../reading/stream-context.js";
 import { Consumer } from "./consumer.js";
 import type { RecordHandler } from "./consumer.js";
 

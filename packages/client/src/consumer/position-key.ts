@@ -1,14 +1,14 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo, StreamInfoReply, StreamSeek } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
-import type { KeyValue } from "../key-value.js";
-import { compare, put } from "../operations.js";
+import type { KeyValue } from "../model/key-value.js";
+import { compare, put } from "../model/operations.js";
 import type { RequestOptions } from "../options/options.js";
-import { ChunkSource } from "../stream/chunk-source.js";
-import type { ReadPlan } from "../stream/read-plan.js";
-import { StreamReading } from "../stream/reading.js";
-import type { StreamRecord } from "../stream/records.js";
-import type { StreamContext } from "../stream/stream-context.js";
+import { ChunkSource } from "../reading/chunk-source.js";
+import type { ReadPlan } from "../reading/read-plan.js";
+import { StreamReading } from "../reading/reading.js";
+import type { StreamRecord } from "../model/records.js";
+import type { StreamContext } from "../reading/stream-context.js";
 import { positionAfter, digestOf, isSame, parsePosition, textOf } from "./position.js";
 import type { Position, StoredPosition } from "./position.js";
 

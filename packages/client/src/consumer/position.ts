@@ -2,9 +2,9 @@
 import { createHash } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
-import type { KeyValue } from "../key-value.js";
-import { compare } from "../operations.js";
-import type { StreamRecord } from "../stream/records.js";
+import type { KeyValue } from "../model/key-value.js";
+import { compare } from "../model/operations.js";
+import type { StreamRecord } from "../model/records.js";
 
 /** The point where a consumer resumes. `next` and `timestampMs` must keep their meaning: release 0.2.0 reads them. */
 export interface Position {

@@ -1,7 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { isChunkKey } from "../stream/records.js";
-import { decodeJson } from "../values/schema.js";
-import type { Schema } from "../values/schema.js";
+import { isChunkKey } from "../model/records.js";
+import { decodeJson } from "../model/schema.js";
+import type { Schema } from "../model/schema.js";
 
 /** A change to one key of a mirror. A value is undefined while the key is missing or invalid. */
 export interface MirrorChange<Value> {

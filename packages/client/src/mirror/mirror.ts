@@ -1,8 +1,9 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
-import type { Client } from "../client.js";
-import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "../key-range.js";
-import type { Range } from "../key-range.js";
+import type { KeyValueClient } from "../kv/key-value-client.js";
+import type { RecipeClient } from "../recipes/recipe-client.js";
+import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "../model/key-range.js";
+import type { Range } from "../model/key-range.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import {
   REQUEST_NAMES,
@@ -13,14 +14,14 @@ import {
   toSize,
 } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { backoffMs } from "../requests/backoff.js";
+import { backoffMs } from "../base/backoff.js";
 import { closedError } from "../requests/outcome.js";
 import { waitWithin } from "../requests/wait-within.js";
-import { whenAborted } from "../requests/when-aborted.js";
-import { toSchema } from "../values/schema.js";
-import type { Schema } from "../values/schema.js";
+import { whenAborted } from "../base/when-aborted.js";
+import { toSchema } from "../model/schema.js";
+import type { Schema } from "../model/schema.js";
 import type { WatchEvent } from "../watch/event-batch.js";
-import { callListener } from "../watch/listener.js";
+import { callListener } from "../base/listener.js";
 import { Contents } from "./contents.js";
 import type { Applied, MirrorChange, Write } from "./contents.js";
 
@@ -37,7 +38,7 @@ export interface MirrorOptions<Value = string> extends RequestOptions {
 }
 
 interface Surroundings {
-  readonly client: Client;
+  readonly client: KeyValueClient & RecipeClient;
   /** Aborted when the client closes. */
   readonly closed: AbortSignal;
   readonly timeoutMs: number;
@@ -55,7 +56,7 @@ const BACKOFF_MS = { first: 10, last: 1_000 };
 
 /** A copy of a range in memory, which always equals that range at `revision`. */
 export class Mirror<Value = string> implements Iterable<[key: string, value: Value]> {
-  readonly #client: Client;
+  readonly #client: KeyValueClient & RecipeClient;
   readonly #timeoutMs: number;
   readonly #range: Range<Uint8Array>;
   readonly #contents: Contents<Value>;

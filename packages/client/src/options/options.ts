@@ -1,14 +1,14 @@
 import type { Welcome } from "@raftkv/protocol";
 import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
-import { toCredentials } from "../auth/credentials.js";
-import type { Credentials, Password } from "../auth/credentials.js";
-import { toBytes } from "../bytes.js";
+import { toCredentials } from "./credentials.js";
+import type { Credentials, Password } from "./credentials.js";
+import { toBytes } from "../base/bytes.js";
 import { OptionNames } from "./option-names.js";
 import type { NamesOf } from "./option-names.js";
 import { tolerateUnknownFields } from "./refusal.js";
-import { toDialSettings } from "../transport/dial-options.js";
-import type { SecureDial, TlsOptions } from "../transport/tls-options.js";
+import { toDialSettings } from "./dial-options.js";
+import type { SecureDial, TlsOptions } from "./tls-options.js";
 
 export interface ConnectOptions {
   /**

@@ -1,4 +1,4 @@
-import { get } from "../operations.js";
+import { get } from "../model/operations.js";
 import type { RequestOptions } from "../options/options.js";
 import type { WatchEvent } from "../watch/event-batch.js";
 import type { Claim, Claims } from "./claims.js";

@@ -1,8 +1,8 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
-import { compare } from "../operations.js";
-import type { Operation, OperationResult } from "../operations.js";
+import { compare } from "../model/operations.js";
+import type { Operation, OperationResult } from "../model/operations.js";
 import { pause } from "../recipes/waiting-line.js";
 import type { QueueContext } from "./context.js";
 

@@ -1,8 +1,8 @@
 // A claim is a key that lists versions of entries. Any worker may write one without a condition, and the oldest claim
 // that lists a version holds it. A claim is deleted only when every version that it holds is gone. The holder of a
 // version therefore never changes, and a claim that comes too late, or comes twice, holds nothing (C15).
-import { asBuffer } from "../key-value-forms.js";
-import type { KeyValue } from "../key-value.js";
+import { asBuffer } from "../base/key-value-forms.js";
+import type { KeyValue } from "../model/key-value.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { QueueContext } from "./context.js";
 import { endOf, entryOf, nameOf } from "./layout.js";

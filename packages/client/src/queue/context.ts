@@ -1,13 +1,13 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
-import type { Bytes } from "../bytes.js";
-import type { Range } from "../key-range.js";
-import type { KeyValue } from "../key-value.js";
-import type { OperationResult, PutFields } from "../operations.js";
+import type { Bytes } from "../base/bytes.js";
+import type { Range } from "../model/key-range.js";
+import type { KeyValue } from "../model/key-value.js";
+import type { OperationResult, PutFields } from "../model/operations.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import type { RecipeClient } from "../recipes/recipe-client.js";
 import type { StmContext } from "../recipes/stm.js";
-import type { StreamContext } from "../stream/stream-context.js";
+import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
 import { ClusterClock } from "./clock.js";
 import type { Isolation } from "./isolation.js";

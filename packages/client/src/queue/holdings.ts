@@ -1,5 +1,5 @@
 import { performance } from "@raftkv/protocol/timers";
-import { del, put } from "../operations.js";
+import { del, put } from "../model/operations.js";
 import { isOutage } from "./batcher.js";
 import type { Batcher } from "./batcher.js";
 import type { Claim } from "./claims.js";

@@ -1,14 +1,14 @@
 // Reads and changes a queue from outside of its workers.
 import type { RaftKvError } from "@raftkv/protocol";
-import { compare, del, get, put } from "../operations.js";
-import type { Operation } from "../operations.js";
+import { compare, del, get, put } from "../model/operations.js";
+import type { Operation } from "../model/operations.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import type { RangeOptions } from "../range-query.js";
+import type { RangeOptions } from "../kv/range-query.js";
 import { pause, requestOptionsOf } from "../recipes/waiting-line.js";
 import { waitWithin } from "../requests/wait-within.js";
-import { txn } from "../txn.js";
-import { decodeJson } from "../values/schema.js";
+import { txn } from "../model/txn.js";
+import { decodeJson } from "../model/schema.js";
 import { isOutage } from "./batcher.js";
 import { Claims, readVersions } from "./claims.js";
 import { found } from "./context.js";

@@ -1,7 +1,7 @@
 // The keys and values of a queue. This is a stored format, which docs/reference/queues.md describes.
 import { RaftKvError } from "@raftkv/protocol";
-import { asBuffer } from "../key-value-forms.js";
-import type { KeyValue } from "../key-value.js";
+import { asBuffer } from "../base/key-value-forms.js";
+import type { KeyValue } from "../model/key-value.js";
 
 export const QUEUES_PREFIX = "queues/";
 const VERSION = "v1";

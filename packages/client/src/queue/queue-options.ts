@@ -1,11 +1,11 @@
 import { RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
-import { toBytes } from "../bytes.js";
+import { toBytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
 import { REQUEST_NAMES, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import type { Stm } from "../recipes/stm-attempt.js";
-import type { Schema } from "../values/schema.js";
+import type { Schema } from "../model/schema.js";
 
 export interface QueueOptions<Input = unknown, Output = Input> {
   /** Checks a job's data when the job is added, and again before a handler gets it. */

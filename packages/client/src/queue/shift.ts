@@ -1,10 +1,10 @@
 import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { RENEWALS } from "../requests/renewals.js";
-import type { Lease } from "../lease.js";
-import { del } from "../operations.js";
-import { backoffMs } from "../requests/backoff.js";
+import { RENEWALS } from "../base/renewals.js";
+import type { Lease } from "../model/lease.js";
+import { del } from "../model/operations.js";
+import { backoffMs } from "../base/backoff.js";
 import type { WatchEvent } from "../watch/event-batch.js";
 import { Backlog } from "./backlog.js";
 import { Batcher, isOutage, leaseEnded } from "./batcher.js";

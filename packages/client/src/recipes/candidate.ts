@@ -1,15 +1,15 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
-import type { Bytes } from "../bytes.js";
+import type { Bytes } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
-import type { Lease } from "../lease.js";
-import { compare, get, put } from "../operations.js";
+import type { Lease } from "../model/lease.js";
+import { compare, get, put } from "../model/operations.js";
 import { toMilliseconds, toSignal } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { leaveLine, isLeaseGone, isTransient, pause } from "./waiting-line.js";
 import type { LineEntry, WaitingLine } from "./waiting-line.js";
-import { OutageWarning } from "../requests/outage-warning.js";
-import { whenAborted } from "../requests/when-aborted.js";
+import { OutageWarning } from "../base/outage-warning.js";
+import { whenAborted } from "../base/when-aborted.js";
 
 const TTL_SECONDS = 10;
 /** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */

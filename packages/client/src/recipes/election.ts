@@ -1,18 +1,18 @@
 import { RaftKvError } from "@raftkv/protocol";
-import { toBytes } from "../bytes.js";
-import type { Bytes } from "../bytes.js";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
 import { takeTurn } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
-import type { KeyValue } from "../key-value.js";
-import type { MarginOption } from "../lease.js";
-import { compare, put } from "../operations.js";
+import type { KeyValue } from "../model/key-value.js";
+import type { MarginOption } from "../model/lease.js";
+import { compare, put } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { GET_NAMES, HOLDER_OPTIONS, ACQUIRE_NAMES, REQUEST_NAMES, toSignal } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { warnOfOption } from "../options/refusal.js";
 import { noteLeaseOptions } from "../options/shared-ttl.js";
 import { closedError } from "../requests/outcome.js";
-import { OutageWarning } from "../requests/outage-warning.js";
+import { OutageWarning } from "../base/outage-warning.js";
 import { WaitingLine, leaveLine, isTransient, pause, requestOptionsOf } from "./waiting-line.js";
 import type { LineEntry } from "./waiting-line.js";
 

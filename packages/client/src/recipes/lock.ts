@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
-import type { MarginOption } from "../lease.js";
+import type { MarginOption } from "../model/lease.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";

@@ -1,11 +1,11 @@
-import type { Bytes, KindOf } from "../bytes.js";
-import type { Range } from "../key-range.js";
-import type { KeyValue } from "../key-value.js";
-import type { AttachOptions, Lease, LeaseOptions } from "../lease.js";
+import type { Bytes, KindOf } from "../base/bytes.js";
+import type { Range } from "../model/key-range.js";
+import type { KeyValue } from "../model/key-value.js";
+import type { AttachOptions, Lease, LeaseOptions } from "../model/lease.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import type { RangeOptions, RangeResult } from "../range-query.js";
-import type { LeaseStatus } from "../results.js";
-import type { Txn } from "../txn.js";
+import type { RangeOptions, RangeResult } from "../kv/range-query.js";
+import type { LeaseStatus } from "../model/results.js";
+import type { Txn } from "../model/txn.js";
 import type { Watch, WatchOptions } from "../watch/watch.js";
 
 /** The public `Client` methods on which locks, elections, consumers and `stm` are built. */

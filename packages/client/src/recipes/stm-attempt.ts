@@ -1,17 +1,17 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
-import { toBytes } from "../bytes.js";
-import type { Bytes, KindOf } from "../bytes.js";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes, KindOf } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
-import { KeyValue } from "../key-value.js";
-import type { Lease } from "../lease.js";
-import { append, compare, del, get, increment, put, toLeaseId } from "../operations.js";
-import type { IncrementFields, JobOperation, Operation } from "../operations.js";
+import { KeyValue } from "../model/key-value.js";
+import type { Lease } from "../model/lease.js";
+import { append, compare, del, get, increment, put, toLeaseId } from "../model/operations.js";
+import type { IncrementFields, JobOperation, Operation } from "../model/operations.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
 import { warnIfLeaseOptions } from "../options/shared-ttl.js";
-import type { NewRecord } from "../stream/records.js";
-import type { AppendConditions } from "../stream/stream-options.js";
+import type { NewRecord } from "../model/records.js";
+import type { AppendConditions } from "../model/stream-options.js";
 import { combine, dependsOnKey, entryAfter } from "./stm-writes.js";
 
 type StmPutFields = NonNullable<Parameters<Stm["put"]>[2]>;

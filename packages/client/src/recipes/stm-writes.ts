@@ -1,7 +1,7 @@
 // A transaction may write each key once, so `stm` combines the writes that its body makes to one key.
 import { PLAIN_PUT, RaftKvError } from "@raftkv/protocol";
 import type { TxnIncrement, TxnOp, TxnPut } from "@raftkv/protocol";
-import { KeyValue } from "../key-value.js";
+import { KeyValue } from "../model/key-value.js";
 
 /** Returns whether the entry that a write leaves depends on the entry before it. */
 export function dependsOnKey(op: TxnOp): boolean {

@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
-import { whenAborted } from "../requests/when-aborted.js";
+import { whenAborted } from "../base/when-aborted.js";
 import type { KeyTurns, Turn } from "./key-turns.js";
 import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";

@@ -1,13 +1,13 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
-import { backoffMs } from "../requests/backoff.js";
+import { backoffMs } from "../base/backoff.js";
 import type { RecipeClient } from "./recipe-client.js";
-import type { KeyValue } from "../key-value.js";
-import type { Lease } from "../lease.js";
+import type { KeyValue } from "../model/key-value.js";
+import type { Lease } from "../model/lease.js";
 import { toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import type { RangeOptions } from "../range-query.js";
+import type { RangeOptions } from "../kv/range-query.js";
 
 /** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
 const LEASE_DIGITS = 14;

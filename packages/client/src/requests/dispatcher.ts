@@ -1,6 +1,6 @@
 import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
-import type { ErrorReply, Reply } from "@raftkv/protocol";
-import type { Logins } from "../auth/logins.js";
+import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
+import type { Logins } from "./logins.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
@@ -15,7 +15,7 @@ import { SendQueue } from "./send-queue.js";
 import { SessionKeeper, leaveSession } from "./session.js";
 import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
-import { whenAborted } from "./when-aborted.js";
+import { whenAborted } from "../base/when-aborted.js";
 
 /** The client itself acts on these replies, and must have done so before its next timer or frame. */
 const OWN_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionOpen, Op.sessionKeepAlive, Op.watch]);
@@ -113,7 +113,7 @@ export class Dispatcher implements SessionTransport {
 
   replied(connection: Connection, replies: readonly Reply[]): void {
     for (const reply of replies) {
-      const request = connection.inFlight.get(reply.requestId);
+      const request = inFlightOn(connection).get(reply.requestId);
       if (request === undefined) continue; // the request has already timed out or been aborted
       if (isRefusal(reply)) {
         connection.inFlight.delete(request.id);
@@ -137,7 +137,7 @@ export class Dispatcher implements SessionTransport {
 
   /** Retries or fails the requests that were in flight on a broken connection (C1). */
   lost(connection: Connection, error: RaftKvError): void {
-    const requests = connection.inFlight.values();
+    const requests = inFlightOn(connection).values();
     connection.inFlight.clear();
     for (const request of requests) {
       request.connection = null;
@@ -151,7 +151,7 @@ export class Dispatcher implements SessionTransport {
    * are unsafe to repeat keep waiting on the old connection (C1).
    */
   superseded(connection: Connection): void {
-    for (const request of connection.inFlight.values()) {
+    for (const request of inFlightOn(connection).values()) {
       if (!request.isRepeatable) continue;
       connection.inFlight.delete(request.id);
       request.connection = null;
@@ -329,4 +329,9 @@ export class Dispatcher implements SessionTransport {
       next = behind;
     }
   }
+}
+
+/** Only the dispatcher sends requests on a connection, so they are all its own. */
+function inFlightOn(connection: Connection): ByNumber<PendingRequest> {
+  return connection.inFlight as ByNumber<PendingRequest>;
 }

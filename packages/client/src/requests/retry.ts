@@ -1,11 +1,8 @@
 import type { ErrorReply } from "@raftkv/protocol";
-import { backoffMs } from "./backoff.js";
+import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import type { PendingRequest } from "./pending-request.js";
 
 const RETRY_MS = { first: 10, last: 500 };
-
-/** Caps the delay that a node may request, because that value is untrusted and ends up in a timer (C6, J). */
-const WAIT_MS_MAX = 10_000;
 
 /** The number of times that a serializable read is rerouted at once before it starts to back off. */
 const REROUTES_MAX = 8;
@@ -87,10 +84,4 @@ export function afterLoginMs(refusals: number): number {
 function later(reply: ErrorReply, { refusals }: RetryState): RetryDecision {
   const delayMs = wantedWaitMs(reply) ?? backoffMs(refusals, RETRY_MS);
   return { kind: "later", delayMs: Math.ceil(delayMs / DELAY_STEP_MS) * DELAY_STEP_MS };
-}
-
-/** Returns the delay that the node requested plus up to 100% jitter, or null if it requested none. */
-export function wantedWaitMs(reply: Pick<ErrorReply, "retryAfterMs">): number | null {
-  if (reply.retryAfterMs === null) return null;
-  return Math.min(reply.retryAfterMs, WAIT_MS_MAX) * (1 + Math.random());
 }

@@ -1,6 +1,6 @@
 import { DEFAULT_APPEND_LIMITS, RaftKvError } from "@raftkv/protocol";
 import type { StreamChange, StreamChangeReply, StreamInfoReply } from "@raftkv/protocol";
-import type { Bytes } from "../bytes.js";
+import type { Bytes } from "../base/bytes.js";
 import { appendCall } from "../calls/append-call.js";
 import type { AppendResult } from "../calls/append-call.js";
 import type { Call } from "../calls/call.js";
@@ -8,19 +8,19 @@ import { streamChangeCall, streamInfoCall } from "../calls/stream-calls.js";
 import { consume } from "../consumer/consume.js";
 import type { StreamConsumeOptions } from "../consumer/consume.js";
 import type { RecordHandler } from "../consumer/consumer.js";
-import { lagOf } from "../consumer/lag.js";
-import type { ConsumerLag } from "../consumer/lag.js";
+import { lagOf } from "./lag.js";
+import type { ConsumerLag } from "./lag.js";
 import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, isLinearizable, toCount } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { toReadPlan } from "./read-plan.js";
-import type { StreamReadOptions } from "./read-plan.js";
-import { StreamReading } from "./reading.js";
-import { toParts } from "./records.js";
-import type { NewRecord } from "./records.js";
-import type { StreamContext } from "./stream-context.js";
-import { infoFromReply } from "./stream-info.js";
-import type { StreamInfo } from "./stream-info.js";
+import { toReadPlan } from "../reading/read-plan.js";
+import type { StreamReadOptions } from "../reading/read-plan.js";
+import { StreamReading } from "../reading/reading.js";
+import { toParts } from "../model/records.js";
+import type { NewRecord } from "../model/records.js";
+import type { StreamContext } from "../reading/stream-context.js";
+import { infoFromReply } from "../reading/stream-info.js";
+import type { StreamInfo } from "../reading/stream-info.js";
 import {
   APPEND_OPTIONS,
   INFO_OPTIONS,
@@ -29,8 +29,8 @@ import {
   toFence,
   toMatchSeq,
   toStreamName,
-} from "./stream-options.js";
-import type { StreamAppendOptions, StreamCreateOptions, StreamInfoOptions } from "./stream-options.js";
+} from "../model/stream-options.js";
+import type { StreamAppendOptions, StreamCreateOptions, StreamInfoOptions } from "../model/stream-options.js";
 import { StreamWriter } from "./writer.js";
 import type { StreamWriterOptions } from "./writer.js";
 

@@ -1,4 +1,4 @@
-import type { Part } from "./records.js";
+import type { Part } from "../model/records.js";
 
 /** The records of one `append` call. They are never split between batches. */
 export interface Entry<Ticket> {

@@ -7,6 +7,8 @@ import type {
   Reply,
   WatchEvents,
   Welcome,
+  SessionPlace,
+  WireRequest,
 } from "@raftkv/protocol";
 import type { Connection } from "./connection.js";
 
@@ -40,4 +42,18 @@ export interface TopologyListener {
   idle(connection: Connection): void;
   /** Called at most once when the connection fails, even if it never opened. It is not called after `close`. */
   down(connection: Connection, error: RaftKvError): void;
+}
+
+export interface FrameSession {
+  readonly header: SessionPlace;
+}
+
+/** What a connection needs to know of a request. */
+export interface Outgoing {
+  readonly id: number;
+  readonly call: { readonly op: number; readonly isWrite: boolean; readonly isOutsideSessions?: boolean };
+  readonly session: FrameSession | null;
+  readonly isRepeatable: boolean;
+  connection: Connection | null;
+  toWire(now: number): WireRequest;
 }

@@ -5,7 +5,7 @@ import type { Timer } from "@raftkv/protocol/timers";
 import type { DialTarget, TopologyListener } from "./connection-listeners.js";
 import type { Connection } from "./connection.js";
 import { Endpoints } from "./endpoints.js";
-import { splitAddress } from "./endpoint-list.js";
+import { splitAddress } from "../options/endpoint-list.js";
 import { RelayPlanner } from "./relay-planner.js";
 import type { Settings } from "../options/options.js";
 

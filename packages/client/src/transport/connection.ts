@@ -1,11 +1,9 @@
 import type { Socket } from "node:net";
 import {
   ByNumber,
-  CLIENT_PATH,
   PROTOCOL_VERSION_MAX,
   PROTOCOL_VERSION_MIN,
   ProtocolError,
-  RELAY_HEADER,
   RaftKvError,
   VERSION_OF_STREAMS,
   decodeHelloAnswer,
@@ -22,16 +20,17 @@ import type { NodeFrame, Reply, Welcome, WireRequest } from "@raftkv/protocol";
 import { clearTimeout, keepSocketsGoing, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
 import type { RawData } from "ws";
-import type { DialTarget, Requester, TopologyListener } from "./connection-listeners.js";
+import type {
+  DialTarget,
+  FrameSession,
+  Outgoing,
+  Requester,
+  TopologyListener,
+} from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
 import type { Settings } from "../options/options.js";
-import type { PendingRequest } from "../requests/pending-request.js";
-import type { Session } from "../requests/session.js";
 import { SilenceDetector } from "./silence-detector.js";
-import { WebSocket } from "./web-socket.js";
-
-/** How long a node may take to acknowledge a close before the socket is destroyed. */
-const CLOSE_GRACE_MS = 500;
+import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
 
 /** A connection to one node. It handles the handshake, framing and liveness checks. */
 export class Connection {
@@ -39,7 +38,7 @@ export class Connection {
   /** Whether the node at `address` was asked to relay the connection. The node that answers is then the leader. */
   readonly isRelayed: boolean;
   /** The unanswered requests on this socket, by id. The dispatcher removes them. */
-  readonly inFlight = new ByNumber<PendingRequest>();
+  readonly inFlight = new ByNumber<Outgoing>();
   /** The node's handshake reply, or null until it arrives. */
   welcome: Welcome | null = null;
   /**
@@ -68,7 +67,7 @@ export class Connection {
   /** The requests of the frame that is being built. */
   #frame: WireRequest[] = [];
   /** The session of `#frame`, or null for none. It is undefined while no request in the frame has determined it. */
-  #frameSession: Session | null | undefined;
+  #frameSession: FrameSession | null | undefined;
   #frameWeight = 0;
   #frameBytes = 0;
   #lastError: Error | null = null;
@@ -89,18 +88,8 @@ export class Connection {
     this.#settings = settings;
     this.#topology = topology;
     this.#requester = requester;
-    const { secureDial } = settings;
     keepSocketsGoing();
-    this.#socket = new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
-      ...secureDial?.(),
-      headers: isRelayed ? { [RELAY_HEADER]: "leader" } : {},
-      perMessageDeflate: false,
-      autoPong: false,
-      maxPayload: settings.maxFrameBytes,
-      // A zero mask lets `ws` skip masking and the node skip unmasking. This is safe, because masking only protects
-      // proxies from bytes chosen by browser scripts (RFC 6455, §10.3).
-      generateMask: zeroMask,
-    });
+    this.#socket = openSocket(address, isRelayed, settings);
     this.#handshakeTimer = setTimeout(() => {
       this.fail(new RaftKvError("UNAVAILABLE", `no welcome within ${settings.connectTimeoutMs} ms`));
     }, settings.connectTimeoutMs);
@@ -144,7 +133,7 @@ export class Connection {
       this.fail(
         error === null
           ? closeErrorOf(code, reason.toString("utf8"))
-          : dialErrorOf(error, secureDial !== null),
+          : dialErrorOf(error, settings.secureDial !== null),
       );
     });
   }
@@ -171,7 +160,7 @@ export class Connection {
    * Queues a request, which counts as sent from now on. It goes out no later than the next `flush`, in a frame shared
    * with other requests where possible. Do not call this while the connection is `congested`.
    */
-  send(request: PendingRequest, now: number): void {
+  send(request: Outgoing, now: number): void {
     if (this.welcome === null || this.#ended) return;
     const { frameBytes, frameRequests } = this.welcome.limits;
     const wire = request.toWire(now);
@@ -207,7 +196,7 @@ export class Connection {
   }
 
   /** Closes the session without waiting for the reply, because the session would expire anyway. */
-  leaveSession(session: Session, requestId: number): void {
+  leaveSession(session: FrameSession, requestId: number): void {
     if (this.isWritable) this.#sendFrame([sessionCloseRequest(requestId, 0)], session);
   }
 
@@ -245,21 +234,7 @@ export class Connection {
   /** Closes gracefully without calling `down`. Resolves when the socket is closed. */
   close(): Promise<void> {
     this.#end();
-    const socket = this.#socket;
-    if (socket.readyState === WebSocket.CLOSED) return Promise.resolve();
-    return new Promise((resolve) => {
-      let grace = setTimeout(() => {
-        socket.terminate();
-        // Stop waiting for "close" eventually. A program's tests may use fake timers, under which it is never emitted.
-        grace = setTimeout(resolve, CLOSE_GRACE_MS);
-      }, CLOSE_GRACE_MS);
-      socket.once("close", () => {
-        clearTimeout(grace);
-        resolve();
-      });
-      if (socket.readyState === WebSocket.CONNECTING) socket.terminate();
-      else socket.close(1000);
-    });
+    return closeSocket(this.#socket);
   }
 
   #end(): void {
@@ -271,7 +246,7 @@ export class Connection {
     this.#login?.resolve(null);
   }
 
-  #sendFrame(frame: readonly WireRequest[], session: Session | null, expectedBytes = 0): void {
+  #sendFrame(frame: readonly WireRequest[], session: FrameSession | null, expectedBytes = 0): void {
     const socket = this.#socket;
     const { maxBufferedBytes } = this.#settings;
     const bytes = encodeRequests(frame, session === null ? null : session.header, expectedBytes);
@@ -391,8 +366,4 @@ export class Connection {
     if (!this.#ended) this.#topology.opened(this, welcome);
     for (const frame of held.values()) if (!this.#ended) this.#take(frame);
   }
-}
-
-function zeroMask(mask: Buffer): void {
-  mask.fill(0);
 }

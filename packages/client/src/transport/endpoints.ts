@@ -1,6 +1,6 @@
 import type { EndpointReport, ErrorCode, MemberAddress, RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import { backoffMs } from "../requests/backoff.js";
+import { backoffMs } from "../base/backoff.js";
 import { HangUpError, NoRoomError } from "./dial-errors.js";
 
 const REDIAL_MS = { first: 50, last: 1_000 };

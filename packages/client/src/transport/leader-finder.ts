@@ -9,14 +9,13 @@ import type {
 } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { backoffMs } from "../requests/backoff.js";
+import { backoffMs, wantedWaitMs } from "../base/backoff.js";
 import { ConnectionPool } from "./connection-pool.js";
 import type { ConnectionPoolOwner, Dial } from "./connection-pool.js";
 import type { Connection } from "./connection.js";
 import type { LeaderFinderOwner } from "./leader-finder-owner.js";
 import type { Settings } from "../options/options.js";
 import { OtherClusters } from "./other-clusters.js";
-import { wantedWaitMs } from "../requests/retry.js";
 
 /**
  * A follower may serve range reads to relieve the leader (see `lessBusy`). If the follower sends no reply for this

@@ -2,7 +2,7 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { EndpointReport, Welcome } from "@raftkv/protocol";
 import type { ConnectionPool } from "./connection-pool.js";
 import type { Endpoint } from "./endpoints.js";
-import { callListener } from "../watch/listener.js";
+import { callListener } from "../base/listener.js";
 import type { Settings } from "../options/options.js";
 
 /**

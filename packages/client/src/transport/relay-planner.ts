@@ -1,6 +1,6 @@
 import type { EndpointReport, LeaderHint, RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import { backoffMs } from "../requests/backoff.js";
+import { backoffMs } from "../base/backoff.js";
 import type { Connection } from "./connection.js";
 import type { Endpoints } from "./endpoints.js";
 

@@ -1,4 +1,10 @@
+import { CLIENT_PATH, RELAY_HEADER } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { WebSocket as Imported } from "ws";
+import type { Settings } from "../options/options.js";
+
+/** How long a node may take to acknowledge a close before the socket is destroyed. */
+const CLOSE_GRACE_MS = 500;
 
 /**
  * Loads the real `ws` package under Bun. Bun replaces `import "ws"` with its own class, which hides the underlying
@@ -17,3 +23,34 @@ function fromPackage(): typeof Imported {
 
 export const WebSocket = process.versions["bun"] === undefined ? Imported : fromPackage();
 export type WebSocket = Imported;
+
+export function openSocket(address: string, isRelayed: boolean, settings: Settings): WebSocket {
+  const { secureDial } = settings;
+  return new WebSocket(`${secureDial === null ? "ws" : "wss"}://${address}${CLIENT_PATH}`, {
+    ...secureDial?.(),
+    headers: isRelayed ? { [RELAY_HEADER]: "leader" } : {},
+    perMessageDeflate: false,
+    autoPong: false,
+    maxPayload: settings.maxFrameBytes,
+    // A zero mask lets `ws` skip masking and the node skip unmasking. This is safe, because masking only protects
+    // proxies from bytes chosen by browser scripts (RFC 6455, §10.3).
+    generateMask: (mask) => void mask.fill(0),
+  });
+}
+
+export function closeSocket(socket: WebSocket): Promise<void> {
+  if (socket.readyState === WebSocket.CLOSED) return Promise.resolve();
+  return new Promise((resolve) => {
+    let grace = setTimeout(() => {
+      socket.terminate();
+      // The wait is bounded, because "close" is never emitted under the fake timers of a program's tests.
+      grace = setTimeout(resolve, CLOSE_GRACE_MS);
+    }, CLOSE_GRACE_MS);
+    socket.once("close", () => {
+      clearTimeout(grace);
+      resolve();
+    });
+    if (socket.readyState === WebSocket.CONNECTING) socket.terminate();
+    else socket.close(1000);
+  });
+}

@@ -1,6 +1,6 @@
 import type { WatchEvent as WireEvent, KeyValue as WireKeyValue, WatchEvents } from "@raftkv/protocol";
-import type { Bytes } from "../bytes.js";
-import { KeyValue, keyFromReply } from "../key-value.js";
+import type { Bytes } from "../base/bytes.js";
+import { KeyValue, keyFromReply } from "../model/key-value.js";
 
 /** A change to one key. */
 export type WatchEvent<K extends Bytes = Bytes> =

@@ -1,12 +1,27 @@
 import type { Namespace } from "@raftkv/protocol";
-import type { Bytes, KindOf } from "../bytes.js";
-import { checkKeysAndOptions, ownRange, toKeyRange } from "../key-range.js";
-import type { Range } from "../key-range.js";
-import { WATCH_OPTIONS } from "../options/client-options.js";
-import { toCallback, toCount, toSignal, toSize } from "../options/options.js";
+import type { Bytes, KindOf } from "../base/bytes.js";
+import { checkKeysAndOptions, ownRange, toKeyRange } from "../model/key-range.js";
+import type { Range } from "../model/key-range.js";
+import { OptionNames } from "../options/option-names.js";
+import { LISTING_NAMES, WRITE_NAMES, toCallback, toCount, toSignal, toSize } from "../options/options.js";
 import type { WatchSet } from "./watch-set.js";
 import { Watch } from "./watch.js";
 import type { WatchOptions } from "./watch.js";
+
+const WATCH_OPTIONS = new OptionNames<WatchOptions>(
+  {
+    fromRevision: true,
+    previous: true,
+    noPut: true,
+    noDelete: true,
+    skipStreams: true,
+    signal: true,
+    maxQueuedBytes: true,
+    onDisconnected: true,
+    onConnected: true,
+  },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
+);
 
 export const DEFAULT_QUEUED_BYTES = 16 * 1024 * 1024;
 

@@ -1,5 +1,5 @@
 import type { KeyRange } from "@raftkv/protocol";
-import { isChunkKey } from "../stream/records.js";
+import { isChunkKey } from "../model/records.js";
 import type { EventBatch, KeyNaming, Transaction, WatchEvent } from "./event-batch.js";
 import type { ItemConsumer } from "./watch-iterator.js";
 

@@ -1,6 +1,6 @@
 import type { RaftKvError } from "@raftkv/protocol";
 import { clearInterval, setInterval } from "@raftkv/protocol/timers";
-import { callListener } from "./listener.js";
+import { callListener } from "../base/listener.js";
 
 /** The callbacks that notify a program when its watch is disconnected and reconnected. */
 export interface OutageListener {

@@ -1,6 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { KeyNaming, WatchEvent } from "./event-batch.js";
-import type { Bytes } from "../bytes.js";
+import type { Bytes } from "../base/bytes.js";
 import { WatchFeed } from "./watch-feed.js";
 import type { WatchQuery } from "./watch-feed.js";
 import { EventIterator } from "./watch-iterator.js";
@@ -8,7 +8,7 @@ import type { ItemConsumer } from "./watch-iterator.js";
 import type { OutageListener } from "./watch-outage.js";
 import type { WatchSet } from "./watch-set.js";
 import { closedError } from "../requests/outcome.js";
-import { whenAborted } from "../requests/when-aborted.js";
+import { whenAborted } from "../base/when-aborted.js";
 
 export interface WatchOptions {
   /** The first revision to report. If omitted or 0, the watch reports only future changes. */

@@ -1,7 +1,7 @@
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
-import { Logins } from "../../dist/auth/logins.js";
+import { Logins } from "../../dist/requests/logins.js";
 import type { Connection } from "../../dist/transport/connection.js";
 
 describe("a client's ticket", () => {

@@ -21,7 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C3",
     says: "who gives up waiting for room in an appender takes all that wait along",
-    file: "appender.ts",
+    file: "kv/appender.ts",
     original: "this.#waiters = this.#waiters.filter((one) => one !== waiter);",
     replacement: "this.#waiters = [];",
     tests: ["appender-failures"],
@@ -29,7 +29,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "a lease is reckoned from the answer to its keep-alive",
-    file: "lease-keeper.ts",
+    file: "requests/lease-keeper.ts",
     original: "this.#answered(leases, sentAt,",
     replacement: "this.#answered(leases, Math.max(sentAt, performance.now()),",
     tests: ["several-leases"],
@@ -37,7 +37,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "all leases of a keep-alive get the answer of the first",
-    file: "lease-keeper.ts",
+    file: "requests/lease-keeper.ts",
     original: "ttlsMs[i] ?? 0",
     replacement: "ttlsMs[i * 0] ?? 0",
     tests: ["several-leases"],
@@ -45,7 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "F5",
     says: "of a keep-alive that failed only the first lease is tried again",
-    file: "lease-keeper.ts",
+    file: "requests/lease-keeper.ts",
     original: "leases.forEach((lease) => lease.notRenewed())",
     replacement: "leases[0]?.notRenewed()",
     tests: ["several-leases"],
@@ -117,7 +117,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C4",
     says: "the first call that is over takes the signal from all that share it",
-    file: "requests/when-aborted.ts",
+    file: "base/when-aborted.ts",
     original: "listeners.delete(listener) && listeners.size === 0",
     replacement: "listeners.delete(listener)",
     tests: ["recipes/several-waiters"],
@@ -165,7 +165,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a reader takes a chunk that is not the one that is due",
-    file: "stream/read-forwards.ts",
+    file: "reading/read-forwards.ts",
     original: "if (head?.seq !== this.#nextChunk) return false;",
     replacement: "if (head === undefined) return false;",
     tests: ["stream/reading"],
@@ -173,7 +173,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a reader passes over trimmed records without a word",
-    file: "stream/chunk-source.ts",
+    file: "reading/chunk-source.ts",
     original: "|| this.plan.skipTrimmed) return;",
     replacement: "|| !this.plan.isBackwards) return;",
     tests: ["stream/reading"],
@@ -181,7 +181,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a reader that begins inside a chunk gets all of it",
-    file: "stream/read-forwards.ts",
+    file: "reading/read-forwards.ts",
     original: "Math.max(0, this.#wanted - head.seq)",
     replacement: "Math.max(0, -head.seq)",
     tests: ["stream/reading"],
@@ -189,7 +189,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a follower gives up at a compaction",
-    file: "stream/read-forwards.ts",
+    file: "reading/read-forwards.ts",
     original: 'error.code === "COMPACTED"',
     replacement: 'error.code === "FUTURE_REVISION"',
     tests: ["stream/reading"],
@@ -197,7 +197,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a follower takes a chunk behind the deletion of the last one",
-    file: "stream/read-forwards.ts",
+    file: "reading/read-forwards.ts",
     original: "isDeleted || !this.#add(",
     replacement: "!this.#add(",
     tests: ["stream/reading"],
@@ -205,7 +205,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a follower of an empty stream does not ask whether it is still the same",
-    file: "stream/read-forwards.ts",
+    file: "reading/read-forwards.ts",
     original: "if (mayBeGone) mayBeGone =",
     replacement: "if (mayBeGone && transactions.length === 0) mayBeGone =",
     tests: ["stream/reading"],
@@ -213,7 +213,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a reader takes the chunks of a new stream for those of its view",
-    file: "stream/chunk-source.ts",
+    file: "reading/chunk-source.ts",
     original: "kv.modRevision <= view.revision",
     replacement: "kv.modRevision > 0",
     tests: ["stream/reading"],
@@ -221,7 +221,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     rule: "C11",
     says: "a reader goes on in another stream of the same name",
-    file: "stream/chunk-source.ts",
+    file: "reading/chunk-source.ts",
     original: "reply.stream?.id !== this.#id",
     replacement: "reply.stream === null",
     tests: ["stream/reading"],

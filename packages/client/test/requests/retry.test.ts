@@ -1,7 +1,8 @@
 import { ERRORS } from "@raftkv/protocol";
 import type { ErrorCode, ErrorReply } from "@raftkv/protocol";
 import { expect } from "chai";
-import { afterRefusal, wantedWaitMs } from "../../dist/requests/retry.js";
+import { wantedWaitMs } from "../../dist/base/backoff.js";
+import { afterRefusal } from "../../dist/requests/retry.js";
 import type { RetryState } from "../../dist/requests/retry.js";
 
 const READ: RetryState = {

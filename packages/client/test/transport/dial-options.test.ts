@@ -6,7 +6,7 @@ import { runInNewContext } from "node:vm";
 import { connect, dialErrorOf } from "@raftkv/client";
 import { expect } from "chai";
 import { WebSocket } from "ws";
-import { toDialSettings } from "../../dist/transport/dial-options.js";
+import { toDialSettings } from "../../dist/options/dial-options.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
 

@@ -3,7 +3,7 @@ import { connect } from "@raftkv/client";
 import type { ConnectOptions, TlsOptions } from "@raftkv/client";
 import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
-import { toSecureDial } from "../../dist/transport/tls-options.js";
+import { toSecureDial } from "../../dist/options/tls-options.js";
 import { FakeNode, followingScript, servingScript } from "../support/fake-node.js";
 import type { FakeNodeOptions } from "../support/fake-node.js";
 import { cleanUp, connected, failure } from "../support/help.js";

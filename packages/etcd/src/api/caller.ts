@@ -1,14 +1,14 @@
 import type { Command, CommandResult } from "@raftkv/fsm";
-import type { ResultOf } from "./errors.js";
+import type { ResultOf } from "../wire/errors.js";
 import type { ServiceConnection, ServiceData, Read } from "@raftkv/node";
 import { REPLY_ERROR } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
-import { route } from "../grpc/call.js";
-import type { Call, Route } from "../grpc/call.js";
-import { STATUS, StatusError } from "../grpc/status.js";
-import type { Status } from "../grpc/status.js";
+import { route } from "../calls/call.js";
+import type { Call, Route } from "../calls/call.js";
+import { STATUS, StatusError } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
 import type { Encoded, Init, Method } from "../wire/index.js";
-import { CANCELED, ownError, statusOfRefused } from "./errors.js";
+import { CANCELED, ownError, statusOfRefused } from "../wire/errors.js";
 import type { ClientCall, LocalMember } from "./local-member.js";
 
 export interface ReadSpec<Result> {

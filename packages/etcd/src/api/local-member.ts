@@ -1,14 +1,14 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
 import { setTimeout } from "@raftkv/protocol/timers";
-import { Identities } from "../auth/identities.js";
-import type { Identity } from "../auth/identities.js";
-import { memberIdOf } from "../cluster/member-ids.js";
-import type { Call } from "../grpc/call.js";
-import type { Status } from "../grpc/status.js";
+import { Identities } from "./identities.js";
+import type { Identity } from "./identities.js";
+import { memberIdOf } from "./member-ids.js";
+import type { Call } from "../calls/call.js";
+import type { Status } from "../wire/status.js";
 import { toId } from "../wire/index.js";
 import type { Id, ResponseHeader } from "../wire/index.js";
-import { statusOf } from "./errors.js";
+import { statusOf } from "../wire/errors.js";
 
 const READ_RETRY_MS = 50;
 

@@ -3,13 +3,19 @@ import { AUTH_NAME_BYTES_MAX, singleKey } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { AUTH_FAILED, AUTH_NOT_ENABLED, BAD_AUTH_MANAGEMENT, ROLE_EMPTY, USER_EMPTY } from "../api/errors.js";
-import { NO_PERMISSION_GIVEN, NO_ROOT_ROLE, NO_ROOT_USER, PERMISSION_NOT_GRANTED } from "../api/errors.js";
-import { ownError, refuse } from "../api/errors.js";
+import {
+  AUTH_FAILED,
+  AUTH_NOT_ENABLED,
+  BAD_AUTH_MANAGEMENT,
+  ROLE_EMPTY,
+  USER_EMPTY,
+} from "../wire/errors.js";
+import { NO_PERMISSION_GIVEN, NO_ROOT_ROLE, NO_ROOT_USER, PERMISSION_NOT_GRANTED } from "../wire/errors.js";
+import { ownError, refuse } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { Route } from "../grpc/call.js";
-import { STATUS } from "../grpc/status.js";
-import type { Status } from "../grpc/status.js";
+import type { Route } from "../calls/call.js";
+import { STATUS } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
 import { rangeOf } from "../kv/keys.js";
 import type { Keys } from "../kv/keys.js";
 import { checkKeys } from "../kv/validate.js";

@@ -1,12 +1,12 @@
 import { NEEDS } from "@raftkv/node";
 import { statusOfFailure } from "../api/caller.js";
-import { INVALID_TOKEN } from "../api/errors.js";
+import { INVALID_TOKEN } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { Call, RequestListener, Route } from "../grpc/call.js";
-import type { Status } from "../grpc/status.js";
+import type { Call, RequestListener, Route } from "../calls/call.js";
+import type { Status } from "../wire/status.js";
 import { Maintenance, Watch } from "../wire/index.js";
-import { tokenOf } from "./identities.js";
-import type { Identity } from "./identities.js";
+import { tokenOf } from "../api/identities.js";
+import type { Identity } from "../api/identities.js";
 
 /**
  * Identifies the user before a call reaches its service, and rejects the call if it lacks a required login or the root

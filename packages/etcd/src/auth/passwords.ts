@@ -1,7 +1,7 @@
 // Passwords are byte strings. A JSON string with a lone surrogate has no UTF-8 encoding, so it is not a password.
 import { PASSWORD_BYTES_MAX } from "@raftkv/protocol";
-import { AUTH_FAILED, ownError, refuse } from "../api/errors.js";
-import { STATUS } from "../grpc/status.js";
+import { AUTH_FAILED, ownError, refuse } from "../wire/errors.js";
+import { STATUS } from "../wire/status.js";
 import { NO_BYTES } from "../wire/index.js";
 
 const LONE_SURROGATE = /\p{Surrogate}/u;

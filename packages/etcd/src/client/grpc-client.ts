@@ -1,8 +1,8 @@
 import { connect, constants } from "node:http2";
 import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import type { SecureClientSessionOptions } from "node:http2";
-import { STATUS, StatusError } from "../grpc/status.js";
-import type { Status } from "../grpc/status.js";
+import { STATUS, StatusError } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
 import { decode, encode } from "../wire/index.js";
 import type { Init, Method } from "../wire/index.js";
 

@@ -2,12 +2,12 @@ import { Op, memberChangeRequest, memberListRequest } from "@raftkv/protocol";
 import type { MemberInfo, MembersChange } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { BAD_URLS, MEMBER_NOT_FOUND, NOT_LEARNER, refuse } from "../api/errors.js";
+import { BAD_URLS, MEMBER_NOT_FOUND, NOT_LEARNER, refuse } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { Route } from "../grpc/call.js";
+import type { Route } from "../calls/call.js";
 import { Cluster } from "../wire/index.js";
 import type { Id, Member } from "../wire/index.js";
-import { memberIdOf, newMemberName } from "./member-ids.js";
+import { memberIdOf, newMemberName } from "../api/member-ids.js";
 
 const PEER_URL = /^https?:\/\/((?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5}))$/;
 

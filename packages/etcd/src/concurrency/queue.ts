@@ -10,9 +10,9 @@ import { clearInterval, setInterval } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
 import { RangeScan } from "../kv/range-scan.js";
 import { checkPut } from "../kv/validate.js";
-import { leaseNumberOf } from "../lease/lease-ids.js";
+import { leaseNumberOf } from "../api/lease-ids.js";
 import { grant } from "../lease/lease-service.js";
-import { refuseUnderAlarm } from "../maintenance/alarms.js";
+import { refuseUnderAlarm } from "../api/alarms.js";
 import { PutRequest } from "../wire/index.js";
 import type { Id } from "../wire/index.js";
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { JsonError, JsonReader } from "@raftkv/node/internal";
-import { ServedCall } from "../grpc/served-call.js";
-import type { ServedConnection } from "../grpc/served-connection.js";
-import type { ServedRoute } from "../grpc/served-route.js";
-import { STATUS, messageTooLarge } from "../grpc/status.js";
-import type { Status } from "../grpc/status.js";
+import { ServedCall } from "../calls/served-call.js";
+import type { ServedConnection } from "../calls/served-connection.js";
+import type { ServedRoute } from "../calls/served-route.js";
+import { STATUS, messageTooLarge } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
 import { encodeBorrowed } from "../wire/encode.js";
 import { WireError } from "../wire/schema.js";
 import { fromJson } from "./from-json.js";

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { performance } from "@raftkv/protocol/timers";
-import { ServedConnection } from "../grpc/served-connection.js";
-import type { ServedRoute } from "../grpc/served-route.js";
+import { ServedConnection } from "../calls/served-connection.js";
+import type { ServedRoute } from "../calls/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 

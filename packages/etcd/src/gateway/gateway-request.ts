@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { ServedRoute } from "../grpc/served-route.js";
-import { STATUS } from "../grpc/status.js";
-import { timeoutMsOf } from "../grpc/timeout.js";
+import type { ServedRoute } from "../calls/served-route.js";
+import { STATUS } from "../wire/status.js";
+import { timeoutMsOf } from "../calls/timeout.js";
 import { GatewayCall } from "./gateway-call.js";
 import type { GatewayCarrier } from "./gateway-call.js";
 import { answerError } from "./json-errors.js";

@@ -1,6 +1,6 @@
 import { STATUS_CODES } from "node:http";
 import type { ServerResponse } from "node:http";
-import type { Status } from "../grpc/status.js";
+import type { Status } from "../wire/status.js";
 
 /** The HTTP status for each gRPC status code, as in the gateway of etcd 3.6. */
 const HTTP_STATUS = [200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];

@@ -9,11 +9,11 @@ import type { GrpcConnection } from "./grpc-connection.js";
 import type { LongReceiver } from "./long-messages.js";
 import { PREFIX_BYTES, decompressed } from "./request-message.js";
 import { RESPONSE_HEADERS, trailersOf } from "./response-headers.js";
-import { ServedCall } from "./served-call.js";
-import { CANCELED } from "./served-connection.js";
-import type { ServedRoute } from "./served-route.js";
-import { STATUS, StatusError, messageTooLarge } from "./status.js";
-import type { Status } from "./status.js";
+import { ServedCall } from "../calls/served-call.js";
+import { CANCELED } from "../calls/served-connection.js";
+import type { ServedRoute } from "../calls/served-route.js";
+import { STATUS, StatusError, messageTooLarge } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
 
 /** Headers up to this size are not counted as a call's memory, since the HPACK table usually stores them anyway. */
 const USUAL_HEADER_BYTES = 1024;

@@ -15,13 +15,13 @@ import type { Streams } from "../http2/streams.js";
 import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
-import { CALL_WORK_BYTES } from "./served-call.js";
-import { CANCELED, ServedConnection } from "./served-connection.js";
-import type { Shared } from "./served-connection.js";
-import type { ServedRoute } from "./served-route.js";
-import { SERVER_STOPPED, STATUS } from "./status.js";
-import type { Status } from "./status.js";
-import { timeoutMsOf } from "./timeout.js";
+import { CALL_WORK_BYTES } from "../calls/served-call.js";
+import { CANCELED, ServedConnection } from "../calls/served-connection.js";
+import type { Shared } from "../calls/served-connection.js";
+import type { ServedRoute } from "../calls/served-route.js";
+import { SERVER_STOPPED, STATUS } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
+import { timeoutMsOf } from "../calls/timeout.js";
 
 /** Every connection may have this many calls, even when the server-wide limit has been reached. */
 const CALLS_MIN = 64;

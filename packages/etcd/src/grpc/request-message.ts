@@ -1,5 +1,5 @@
 import { gunzipSync } from "node:zlib";
-import { STATUS, StatusError } from "./status.js";
+import { STATUS, StatusError } from "../wire/status.js";
 
 /** Each message is preceded by a one-byte compression flag and a four-byte length. */
 export const PREFIX_BYTES = 5;

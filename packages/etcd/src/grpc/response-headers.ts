@@ -1,5 +1,5 @@
 import { encodeHeaders } from "../http2/header-encoder.js";
-import type { Status } from "./status.js";
+import type { Status } from "../wire/status.js";
 
 /** Error messages are cut to this length, so that even percent-encoded they fit most clients' 8 KiB trailer limit. */
 const MESSAGE_CHARACTERS_MAX = 800;

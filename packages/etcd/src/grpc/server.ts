@@ -4,13 +4,13 @@ import type { ProtocolHandler, ProtocolHost, Logger, ResolvedNodeOptions } from 
 import { setImmediate } from "@raftkv/protocol/timers";
 import { GatewayConnection } from "../gateway/gateway-connection.js";
 import { answerJson } from "../gateway/json-errors.js";
-import type { Route } from "./call.js";
+import type { Route } from "../calls/call.js";
 import type { EarlyConnections } from "./early-connections.js";
 import { GrpcConnection } from "./grpc-connection.js";
-import { serverLimits } from "./limits.js";
-import type { ServedConnection, Shared } from "./served-connection.js";
-import { ServedRoute } from "./served-route.js";
-import { STATUS } from "./status.js";
+import { serverLimits } from "../calls/limits.js";
+import type { ServedConnection, Shared } from "../calls/served-connection.js";
+import { ServedRoute } from "../calls/served-route.js";
+import { STATUS } from "../wire/status.js";
 
 const GATEWAY_PATH = /^\/v3(?:beta)?\/([^?]*)/;
 

@@ -1,7 +1,7 @@
 /** Translates validated requests into state machine commands. Operations map one to one. */
 import { EVERYTHING, PLAIN_PUT, singleKey } from "@raftkv/protocol";
 import type { Compare, CompareRelation, NestedTxn, TxnGet, TxnOp, TxnPut } from "@raftkv/protocol";
-import { leaseNumberOf } from "../lease/lease-ids.js";
+import { leaseNumberOf } from "../api/lease-ids.js";
 import { COMPARE_RESULT, COMPARE_TARGET, NO_BYTES, SORT_ORDER } from "../wire/index.js";
 import type { Compare as CompareRequest, Id, PutRequest, RangeRequest } from "../wire/index.js";
 import type { RequestOp, TxnRequest } from "../wire/index.js";

@@ -1,5 +1,5 @@
 import type { RangeList } from "@raftkv/store";
-import type { LeaseIds } from "../lease/lease-ids.js";
+import type { LeaseIds } from "../api/lease-ids.js";
 import type { Id } from "../wire/index.js";
 
 const NUMBERS = 8;

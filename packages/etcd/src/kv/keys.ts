@@ -1,7 +1,7 @@
 import type { KeyValue as Entry } from "@raftkv/store";
 import { singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
-import type { LeaseIds } from "../lease/lease-ids.js";
+import type { LeaseIds } from "../api/lease-ids.js";
 import type { Init, KeyValue } from "../wire/index.js";
 
 export interface Keys {

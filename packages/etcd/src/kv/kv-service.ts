@@ -3,13 +3,13 @@ import { isReadOnly, writesTwice } from "@raftkv/protocol";
 import type { KeyRange, Txn } from "@raftkv/protocol";
 import { accepted, asyncRoute, runCall, statusOfFailure } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, ownError, refuse } from "../api/errors.js";
+import { COMPACTED, DUPLICATE_KEY, REQUEST_TOO_LARGE, ownError, refuse } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import { route } from "../grpc/call.js";
-import type { Call, Route } from "../grpc/call.js";
-import { STATUS } from "../grpc/status.js";
-import { withLeaseIds } from "../lease/lease-ids.js";
-import { refuseUnderAlarm } from "../maintenance/alarms.js";
+import { route } from "../calls/call.js";
+import type { Call, Route } from "../calls/call.js";
+import { STATUS } from "../wire/status.js";
+import { withLeaseIds } from "../api/lease-ids.js";
+import { refuseUnderAlarm } from "../api/alarms.js";
 import { KV } from "../wire/index.js";
 import type {
   DeleteRangeRequest,

@@ -1,8 +1,8 @@
 import { clearInterval, nextTurn, setInterval } from "@raftkv/protocol/timers";
 import type { Caller } from "../api/caller.js";
-import { ownError } from "../api/errors.js";
-import type { Call } from "../grpc/call.js";
-import { STATUS } from "../grpc/status.js";
+import { ownError } from "../wire/errors.js";
+import type { Call } from "../calls/call.js";
+import { STATUS } from "../wire/status.js";
 
 /** A response up to this size is passed to the transport all at once. */
 const AT_ONCE_BYTES = 4 * 1024 * 1024;

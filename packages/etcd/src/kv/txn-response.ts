@@ -1,6 +1,6 @@
 import type { OpResult, TxnOutcome } from "@raftkv/fsm";
-import type { ResultOf } from "../api/errors.js";
-import type { LeaseIds } from "../lease/lease-ids.js";
+import type { ResultOf } from "../wire/errors.js";
+import type { LeaseIds } from "../api/lease-ids.js";
 import type { Init, RangeRequest, RangeResponse, RequestOp } from "../wire/index.js";
 import type { ResponseOp, TxnRequest, TxnResponse } from "../wire/index.js";
 import { rangeOf, toKeyValue } from "./keys.js";

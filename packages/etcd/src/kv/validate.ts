@@ -9,7 +9,7 @@ import {
   TOO_MANY_OPERATIONS,
   VALUE_PROVIDED,
   refuse,
-} from "../api/errors.js";
+} from "../wire/errors.js";
 import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
 import type { Keys } from "./keys.js";

@@ -1,11 +1,11 @@
 import type { Login } from "@raftkv/node";
 import { setImmediate } from "@raftkv/protocol/timers";
-import { PERMISSION_DENIED, statusOfRefused } from "../api/errors.js";
+import { PERMISSION_DENIED, statusOfRefused } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import type { Call, RequestListener } from "../grpc/call.js";
-import type { Status } from "../grpc/status.js";
+import type { Call, RequestListener } from "../calls/call.js";
+import type { Status } from "../wire/status.js";
 import type { Id, LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../wire/index.js";
-import { leaseNumberOf } from "./lease-ids.js";
+import { leaseNumberOf } from "../api/lease-ids.js";
 
 /** A stream is paused at this many unanswered requests, so that one client cannot delay others' renewals (C7). */
 const UNANSWERED_MAX = 256;

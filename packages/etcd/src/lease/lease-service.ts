@@ -1,15 +1,15 @@
 import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest, singleKey } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
-import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../api/errors.js";
+import { LEASE_NOT_FOUND, TTL_TOO_LARGE, refuse } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
-import { duplexRoute } from "../grpc/call.js";
-import type { Route } from "../grpc/call.js";
-import { refuseUnderAlarm } from "../maintenance/alarms.js";
+import { duplexRoute } from "../calls/call.js";
+import type { Route } from "../calls/call.js";
+import { refuseUnderAlarm } from "../api/alarms.js";
 import { Lease } from "../wire/index.js";
 import type { Id, Init, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse } from "../wire/index.js";
 import { KeepAlives } from "./keep-alives.js";
-import { LeaseIds, leaseNumberOf } from "./lease-ids.js";
+import { LeaseIds, leaseNumberOf } from "../api/lease-ids.js";
 
 const TTL_SECONDS_MAX = 9_000_000_000;
 

@@ -1,10 +1,10 @@
 import type { LocalMember } from "../api/local-member.js";
-import { route } from "../grpc/call.js";
-import type { Route } from "../grpc/call.js";
-import { STATUS } from "../grpc/status.js";
+import { route } from "../calls/call.js";
+import type { Route } from "../calls/call.js";
+import { STATUS } from "../wire/status.js";
 import { ALARM_TYPE, Health, SERVING_STATUS } from "../wire/index.js";
-import { alarmsOf } from "./alarms.js";
-import type { FoundAlarms } from "./alarms.js";
+import { alarmsOf } from "../api/alarms.js";
+import type { FoundAlarms } from "../api/alarms.js";
 
 const CHECK_INTERVAL_MS = 1_000;
 

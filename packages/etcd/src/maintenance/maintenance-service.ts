@@ -8,16 +8,16 @@ import {
   NOT_LEADER,
   NO_LEADER,
   refuse,
-} from "../api/errors.js";
+} from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import { isLearnerToEtcd } from "../cluster/cluster-service.js";
-import { memberIdOf } from "../cluster/member-ids.js";
-import { route } from "../grpc/call.js";
-import type { Route } from "../grpc/call.js";
+import { memberIdOf } from "../api/member-ids.js";
+import { route } from "../calls/call.js";
+import type { Route } from "../calls/call.js";
 import { clamped } from "../kv/selection.js";
 import { ALARM_TYPE, DOWNGRADE_ACTION, Maintenance } from "../wire/index.js";
 import type { AlarmMember, HashKVResponse, Id, Init, StatusResponse } from "../wire/index.js";
-import { alarmsOf, serveAlarm } from "./alarms.js";
+import { alarmsOf, serveAlarm } from "../api/alarms.js";
 import { sendSnapshot } from "./snapshot.js";
 import { VERSIONS } from "./versions.js";
 

@@ -1,7 +1,7 @@
 import { EtcdTrailer } from "@raftkv/node";
 import type { Caller } from "../api/caller.js";
-import { refuse } from "../api/errors.js";
-import type { Call } from "../grpc/call.js";
+import { refuse } from "../wire/errors.js";
+import type { Call } from "../calls/call.js";
 import type { SnapshotResponse } from "../wire/index.js";
 import { VERSIONS } from "./versions.js";
 

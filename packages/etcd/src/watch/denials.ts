@@ -1,6 +1,6 @@
-import { INVALID_TOKEN, PERMISSION_DENIED, USER_EMPTY, ownError } from "../api/errors.js";
-import type { Identity } from "../auth/identities.js";
-import { STATUS } from "../grpc/status.js";
+import { INVALID_TOKEN, PERMISSION_DENIED, USER_EMPTY, ownError } from "../wire/errors.js";
+import type { Identity } from "../api/identities.js";
+import { STATUS } from "../wire/status.js";
 
 export const LOG_IN_AGAIN = ownError(STATUS.unavailable, "the stream needs a new token: open it again");
 export const PERMISSION_LOST = ownError(

@@ -1,6 +1,6 @@
 import type { WatchEvent } from "@raftkv/node";
 import { toKeyValue } from "../kv/keys.js";
-import type { LeaseIds } from "../lease/lease-ids.js";
+import type { LeaseIds } from "../api/lease-ids.js";
 import { EVENT_TYPE, Event, encode } from "../wire/index.js";
 
 /** Encodes an event once for all its watches. As in etcd, a delete event carries only the key and the revision. */

@@ -1,6 +1,6 @@
 import type { LocalMember } from "../api/local-member.js";
-import { duplexRoute } from "../grpc/call.js";
-import type { Route } from "../grpc/call.js";
+import { duplexRoute } from "../calls/call.js";
+import type { Route } from "../calls/call.js";
 import { Watch } from "../wire/index.js";
 import { WatchStream } from "./watch-stream.js";
 

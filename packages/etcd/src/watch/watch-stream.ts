@@ -1,12 +1,12 @@
 import type { WatchEvent, WatchSink, WatchGroup, RequestRefusal } from "@raftkv/node";
 import { queueMicrotask } from "@raftkv/protocol/timers";
-import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../api/errors.js";
+import { COMPACTED, REQUEST_TOO_LARGE, statusOf } from "../wire/errors.js";
 import type { LocalMember } from "../api/local-member.js";
 import { LOG_IN_AGAIN, PERMISSION_LOST, reasonOfDenial } from "./denials.js";
-import type { Call, RequestListener } from "../grpc/call.js";
+import type { Call, RequestListener } from "../calls/call.js";
 import { rangeOf } from "../kv/keys.js";
 import { clamped } from "../kv/selection.js";
-import { LeaseIds } from "../lease/lease-ids.js";
+import { LeaseIds } from "../api/lease-ids.js";
 import { FILTER_TYPE } from "../wire/index.js";
 import type { Id, Init, WatchCreateRequest, WatchRequest, WatchResponse } from "../wire/index.js";
 import { encodedEvent, fragmentsOf } from "./event-responses.js";

@@ -7,7 +7,7 @@ const large = mutantsIn("kv/large-answers.ts", "services/large-answers");
 const counts = mutantsIn("kv/range-counts.ts", "services/kv");
 const watches = mutantsIn("watch/watch-stream.ts", "services/watch");
 const queue = mutantsIn("concurrency/queue.ts", "services/leases");
-const gate = mutantsIn("api/gate.ts", "services/cluster");
+const gate = mutantsIn("gate.ts", "services/cluster");
 const starting = (file: string) => mutantsIn(file, "services/starting");
 const guarded = (file: string) => mutantsIn(file, "services/auth");
 const lagging = (file: string) => mutantsIn(file, "services/lagging-member");
@@ -21,7 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#create(request, true, lagError)",
     "this.#create(request, true, lagError && null)",
   ]),
-  mutantsIn("lease/lease-ids.ts", "services/lease-ids")(
+  mutantsIn("api/lease-ids.ts", "services/lease-ids")(
     "C10",
     "a member that did not catch up shows a handle",
     ["refuse(ID_NOT_KNOWN)", "[refuse, ID_NOT_KNOWN]"],

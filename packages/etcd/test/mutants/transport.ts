@@ -37,7 +37,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
     ["more is sent than the connection's window allows", "http2/sender.ts", "this.#window -= length;", ""],
     [
       "requests are handed over while replies lie unread",
-      "grpc/served-connection.ts",
+      "calls/served-connection.ts",
       "backlogBytes < CROWDED_BACKLOG_BYTES",
       "true",
     ],

@@ -1,7 +1,7 @@
 import { StatusError, leaseNumberOf } from "@raftkv/etcd";
 import { expect } from "chai";
 import type { Caller } from "../../dist/api/caller.js";
-import { withLeaseIds } from "../../dist/lease/lease-ids.js";
+import { withLeaseIds } from "../../dist/api/lease-ids.js";
 import { failureOf } from "../support/served.js";
 
 const ID = 2n ** 62n + 5n;

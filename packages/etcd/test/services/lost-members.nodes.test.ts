@@ -6,7 +6,7 @@ import { closeWithTest, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { Gate } from "../../dist/api/gate.js";
+import { Gate } from "../../dist/gate.js";
 import type { LocalMember } from "../../dist/api/local-member.js";
 import { bytes } from "../support/served.js";
 import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";

@@ -45,7 +45,7 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
   const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
     export { hashWith } from ${source("packages/node/src/auth/passwords/scrypt.ts")};
-    export { etcdApi } from ${source("packages/etcd/src/api/etcd-api.ts")};
+    export { etcdApi } from ${source("packages/etcd/src/etcd-api.ts")};
     export * as etcd from ${source("packages/etcd/src/index.ts")};
     export * as client from ${source("packages/client/src/index.ts")};
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;

@@ -1,11 +1,11 @@
 import { forceNewCluster } from "@raftkv/node";
 import type { Survivor } from "@raftkv/node";
-import type { Context } from "../../context.js";
+import type { Context } from "../../base/context.js";
 import { directoryArgument } from "../../input/directory-argument.js";
-import { CliError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
-import { withNodeErrors } from "../../node-errors.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { withNodeErrors } from "../../base/node-errors.js";
 import { say, sayJson } from "../../output/output.js";
 
 /** Describes the survivor's state, and which data a forced cluster would keep or might lose. */

@@ -3,15 +3,15 @@ import type { HistoryStatus } from "@raftkv/node";
 import { KNOBS } from "@raftkv/node/configuration";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
-import { httpRequest, probeReason } from "../../cluster/probe.js";
+import { httpRequest, probeReason } from "../../connect/probe.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { findEndpoints, namedCluster } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls.js";
-import type { Chosen, Context } from "../../context.js";
-import { CliError, usageError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { longDurationOf, parseDuration } from "../../input/duration.js";
 import {
@@ -20,7 +20,7 @@ import {
   readNodeRows,
   requireAccess,
   requireOneCluster,
-} from "../../output/node-table.js";
+} from "../../connect/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 

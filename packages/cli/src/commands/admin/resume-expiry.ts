@@ -1,16 +1,16 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Argv } from "yargs";
-import { httpRequest, probeReason } from "../../cluster/probe.js";
+import { httpRequest, probeReason } from "../../connect/probe.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { findEndpoints, namedCluster } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls.js";
-import type { Chosen, Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
 import { parseDuration } from "../../input/duration.js";
-import { requireAccess, requireOneCluster, readNodeRows } from "../../output/node-table.js";
+import { requireAccess, requireOneCluster, readNodeRows } from "../../connect/node-table.js";
 import { say, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 

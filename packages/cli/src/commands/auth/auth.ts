@@ -3,13 +3,13 @@ import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
 import { keepSetupCurrent } from "../../setup/keep-current.js";
 import { findLogin } from "../../connect/login.js";
-import type { Chosen, Context } from "../../context.js";
-import { CliError, usageError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
 import { directoryArgument } from "../../input/directory-argument.js";
 import { newPassword } from "../../input/password.js";
-import { withNodeErrors } from "../../node-errors.js";
+import { withNodeErrors } from "../../base/node-errors.js";
 import { clusterOptions, flagOption, jsonOption, textOption } from "../../input/shared-options.js";
 import { newPasswordOption, sayDone, withAuth } from "./options.js";
 

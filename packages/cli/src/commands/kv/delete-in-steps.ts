@@ -1,14 +1,14 @@
 import type { Client } from "@raftkv/client";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
+import type { Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
 import { quoted } from "../../export/naming.js";
 import { counted } from "../../input/numbers.js";
 import { Progress } from "../../output/progress-lines.js";
-import { chunksOf, isIn, streamsIn } from "./chunks.js";
-import type { Span } from "./chunks.js";
+import { chunksOf, isIn, streamsIn } from "../../export/chunks.js";
+import type { Span } from "../../export/chunks.js";
 
 /** Other writes wait for a deletion, and a step of this size takes about a tenth of a second. */
 const STEP_KEYS = 2_000;

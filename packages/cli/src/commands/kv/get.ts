@@ -1,10 +1,10 @@
 import type { Argv } from "yargs";
 import { argumentBytes, encodedBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import { keyValueJson } from "../../output/key-value-text.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import { keyValueJson } from "../../export/key-value-text.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { sayBytes, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";

@@ -1,7 +1,7 @@
 import type { RangeResult } from "@raftkv/client";
-import { keyValueJson } from "../../output/key-value-text.js";
+import { keyValueJson } from "../../export/key-value-text.js";
 import { sayChunk } from "../../output/output.js";
-import type { Output } from "../../output/output.js";
+import type { Output } from "../../base/context.js";
 
 /**
  * Prints a range as one JSON object, `{"revision":7,"entries":[…],"more":false}`. It writes one page at a time with

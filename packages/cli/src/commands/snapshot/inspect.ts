@@ -1,9 +1,9 @@
 import type { SnapshotFileError, SnapshotInspection } from "@raftkv/node";
 import { unescapeText } from "../../input/arguments.js";
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
+import type { Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
 import { withSnapshotFile } from "../../input/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
 import { Progress } from "../../output/progress-lines.js";

@@ -3,11 +3,11 @@ import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { parseMembers, parseNodeOptions } from "@raftkv/node/configuration";
 import { changedSettings, openConfigFile } from "@raftkv/node/internal/light";
 import { addressOf } from "../../setup/machines.js";
-import type { Context } from "../../context.js";
-import { usageError } from "../../errors.js";
+import type { Context } from "../../base/context.js";
+import { usageError } from "../../base/errors.js";
 import { unescapeText } from "../../input/arguments.js";
 import { fileArgument } from "../../input/directory-argument.js";
-import { withNodeErrors } from "../../node-errors.js";
+import { withNodeErrors } from "../../base/node-errors.js";
 
 /** The default bump exceeds a month of writes at 30,000 a second, and leaves room for 45,000 restores. */
 export const BUMP_REVISION = 100_000_000_000;

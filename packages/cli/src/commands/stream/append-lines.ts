@@ -1,6 +1,6 @@
 import type { AppendResult, RaftKvError, StreamWriter } from "@raftkv/client";
-import type { Context } from "../../context.js";
-import { usageError } from "../../errors.js";
+import type { Context } from "../../base/context.js";
+import { usageError } from "../../base/errors.js";
 import { decodeBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { counted } from "../../input/numbers.js";

@@ -1,8 +1,8 @@
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../context.js";
-import { usageError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";

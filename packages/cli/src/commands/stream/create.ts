@@ -1,13 +1,13 @@
 import type { MemberInfo, StreamCreateOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { probeMetrics } from "../../cluster/probe.js";
+import { probeMetrics } from "../../connect/probe.js";
 import { withClient } from "../../connect/cluster-request.js";
 import { findEndpoints } from "../../connect/endpoints.js";
 import { findLogin } from "../../connect/login.js";
 import { findTls } from "../../connect/tls.js";
-import type { Chosen, Context } from "../../context.js";
-import { EXIT } from "../../exit-codes.js";
-import type { ExitCode } from "../../exit-codes.js";
+import type { Chosen, Context } from "../../base/context.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
 import { unescapeText } from "../../input/arguments.js";
 import { parseDuration, parseLongDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";

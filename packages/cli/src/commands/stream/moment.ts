@@ -1,4 +1,4 @@
-import { usageError } from "../../errors.js";
+import { usageError } from "../../base/errors.js";
 import { unescapeText } from "../../input/arguments.js";
 import { longDurationOf } from "../../input/duration.js";
 

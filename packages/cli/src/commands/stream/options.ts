@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import { usageError } from "../../errors.js";
+import { usageError } from "../../base/errors.js";
 import { textArgument } from "../../input/byte-text.js";
 import { clusterOptions } from "../../input/shared-options.js";
 

@@ -1,5 +1,5 @@
-import { CliError, usageError } from "../../errors.js";
-import { EXIT } from "../../exit-codes.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
 import { chunksOf } from "../../input/json-lines.js";
 
 const LF = 10;

@@ -240,7 +240,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "stream/read-forwards.js"),
+          url: at("@raftkv/client", "reading/read-forwards.js"),
           original: "if (this.#nextChunk <= this.#wanted)",
           replacement:
             "if (this.#nextChunk <= this.#wanted || (this.#source.plan.follow && head.seq < this.#wanted))",

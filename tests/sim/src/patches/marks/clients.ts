@@ -43,12 +43,12 @@ export const CLIENT_MARKS: readonly Mark[] = [
   { name: "a watch's registration is retried", file: WATCH_SET, before: "watch.failures += 1;" },
   {
     name: "a lease is renewed because its grant was slow",
-    file: "client/src/lease-keeper.ts",
+    file: "client/src/requests/lease-keeper.ts",
     before: "const leftMs = Math.max(",
   },
   {
     name: "a lease is lost for lack of a renewal",
-    file: "client/src/lease.ts",
+    file: "client/src/model/lease.ts",
     before: "const message = `lease ${this.id} was not kept",
   },
   {
@@ -58,7 +58,7 @@ export const CLIENT_MARKS: readonly Mark[] = [
   },
   {
     name: "a client renews its ticket",
-    file: "client/src/auth/logins.ts",
+    file: "client/src/requests/logins.ts",
     before: "if (connection !== null) void this.logIn(",
   },
   {

@@ -54,10 +54,12 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "      this.#unregister(watch);\n      this.#register(watch);\n",
     "      this.#unregister(watch);\n      return this.#register(watch);\n",
   ]),
-  mutant("F5", "a lease's time counts from the reply to its keep-alive", "client/src/lease-keeper.ts", [
-    "this.#answered(leases, sentAt,",
-    "this.#answered(leases, performance.now(),",
-  ]),
+  mutant(
+    "F5",
+    "a lease's time counts from the reply to its keep-alive",
+    "client/src/requests/lease-keeper.ts",
+    ["this.#answered(leases, sentAt,", "this.#answered(leases, performance.now(),"],
+  ),
   mutant(
     "F5",
     "a waiter takes the lock when the waiter before it gives up",
@@ -72,13 +74,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "one.isDirectTo(leader.address) && this.#isLeader(one, leader)",
     "one.isDirectTo(leader.address)",
   ]),
-  mutant(
-    "C13",
-    "the watches of a relay are not moved when the relay breaks",
-    "client/src/transport/channel.ts",
-    [
-      "dispatcher.lost(connection, error);\n",
-      "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
-    ],
-  ),
+  mutant("C13", "the watches of a relay are not moved when the relay breaks", "client/src/channel.ts", [
+    "dispatcher.lost(connection, error);\n",
+    "dispatcher.lost(connection, error);\nif (connection.isRelayed) return;\n",
+  ]),
 ];

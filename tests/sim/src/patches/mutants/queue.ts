@@ -22,11 +22,13 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
     "packages/client/test/queue/blocking.sim.test.ts",
-    mutant("C15", "a renewal waits for later turns of the event loop", "client/src/lease-keeper.ts", [
-      "this.#dispatcher.flush();",
-      "",
-    ]),
-    mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/lease.ts", [
+    mutant(
+      "C15",
+      "a renewal waits for later turns of the event loop",
+      "client/src/requests/lease-keeper.ts",
+      ["this.#dispatcher.flush();", ""],
+    ),
+    mutant("C15", "a lease counts as lost before the waiting replies are read", "client/src/model/lease.ts", [
       "!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs)",
       "false",
     ]),

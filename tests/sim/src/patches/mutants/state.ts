@@ -115,7 +115,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
     "tx.relyOn(key, stillAt(key, from));",
     "tx.relyOn(key, []);",
   ]),
-  ...mutantsOf("client/src/stream/chunk-source.ts", [
+  ...mutantsOf("client/src/reading/chunk-source.ts", [
     "C11",
     "a reader goes on in a new stream of the same name",
     "reply.stream?.id !== this.#id",

@@ -1,0 +1,31 @@
+import type { Readable } from "node:stream";
+
+/** A command's output streams. Data goes to `out`, and diagnostics go to `err`. */
+export interface Output {
+  readonly out: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
+  readonly err: NodeJS.WritableStream & { readonly isTTY?: boolean | undefined };
+}
+
+/** A command's streams and environment, which tests can replace. */
+export interface Context extends Output {
+  readonly input: Readable;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly cwd: string;
+  /** How the user invokes raftkv, for printing example commands. Null suppresses the examples. */
+  readonly commandName: string | null;
+}
+
+/** Runs a command and returns its exit code, which is an `ExitCode` for every command except `lock`. */
+export type Action = () => Promise<number>;
+
+export interface Chosen {
+  action: Action | null;
+  /** The arguments after `--`. `lock` runs them as a command, and other commands treat them as keys and values. */
+  readonly afterDashes: readonly string[];
+}
+
+export interface Heading {
+  /** The command's name and positional arguments, in yargs syntax. */
+  readonly usage: string;
+  readonly describe: string;
+}

@@ -1,0 +1,156 @@
+import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { normalAddress } from "../base/address.js";
+import { usageError } from "../base/errors.js";
+import { withClusterLock } from "./lock.js";
+
+export const DEFAULT_DIRECTORY = ".raftkv";
+const FILE = "cluster.json";
+const FORMAT = 1;
+
+export interface ClusterNode {
+  readonly name: string;
+  /** The address for clients and HTTP. */
+  readonly client: string;
+  readonly peer: string;
+  /** The most recently started process. It may have exited, and its pid may have been reused. */
+  readonly pid: number | null;
+  /** Whether the node has initialized its data directory, which must then never be initialized again (R25). */
+  readonly created: boolean;
+}
+
+export interface ClusterState {
+  readonly nodes: readonly ClusterNode[];
+  /** Whether `cluster stop` ran after the last start, in which case the nodes are expected to be down. */
+  readonly stopRequested: boolean;
+  /** The node settings that the last `cluster start` was given as flags. `cluster start-node` uses them too. */
+  readonly settings?: ClusterSettings;
+}
+
+export interface ClusterSettings {
+  readonly console?: string | undefined;
+  readonly consoleHosts?: string | undefined;
+}
+
+export function nodeDirectory(directory: string, name: string): string {
+  return join(directory, name);
+}
+
+export function nodeLogPath(directory: string, name: string): string {
+  return join(nodeDirectory(directory, name), "node.log");
+}
+
+/** Returns the absolute path of the nearest `.raftkv` cluster in `from` or one of its parents, or null. */
+export function findCluster(from: string): string | null {
+  for (let folder = resolve(from); ; folder = dirname(folder)) {
+    const candidate = join(folder, DEFAULT_DIRECTORY);
+    // Symbolic links are resolved, because a node process is recognized by the real path in its command line.
+    if (existsSync(join(candidate, FILE))) return realpathSync(candidate);
+    if (dirname(folder) === folder) return null;
+  }
+}
+
+function damaged(path: string, what: string): Error {
+  return usageError(`${path} cannot be used: ${what}`, "BAD_CLUSTER_FILE");
+}
+
+function addressIn(path: string, value: unknown): string {
+  const address = typeof value === "string" ? normalAddress(value) : null;
+  if (address === null) throw damaged(path, `${JSON.stringify(value)} is not HOST:PORT`);
+  return address;
+}
+
+function nodeIn(path: string, value: unknown): ClusterNode {
+  const { name, client, peer, pid, created } = (value ?? {}) as Record<string, unknown>;
+  if (typeof name !== "string" || !/^n[1-9]\d*$/.test(name)) throw damaged(path, "a node has no name");
+  const isPid = pid === null || (Number.isSafeInteger(pid) && (pid as number) > 1);
+  if (!isPid) throw damaged(path, `${name} has the pid ${JSON.stringify(pid)}`);
+  return {
+    name,
+    client: addressIn(path, client),
+    peer: addressIn(path, peer),
+    pid: pid as number | null,
+    created: created === true,
+  };
+}
+
+function settingsIn(value: unknown): ClusterSettings {
+  const text = (name: keyof ClusterSettings): string | undefined => {
+    const given = (value as Record<string, unknown> | null)?.[name];
+    return typeof given === "string" ? given : undefined;
+  };
+  return { console: text("console"), consoleHosts: text("consoleHosts") };
+}
+
+/** Returns null if there is no cluster file. Throws BAD_CLUSTER_FILE if it is unreadable, malformed or too new. */
+export function readCluster(directory: string): ClusterState | null {
+  const path = join(directory, FILE);
+  let text: string;
+  try {
+    text = readFileSync(path, "utf8");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+    throw damaged(path, (error as Error).message);
+  }
+  let content: Record<string, unknown>;
+  try {
+    content = JSON.parse(text) as Record<string, unknown>;
+  } catch (error) {
+    throw damaged(path, (error as Error).message);
+  }
+  const { format, nodes, settings, stopRequested } = content;
+  if (format !== FORMAT)
+    throw damaged(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
+  if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it lists no nodes");
+  const state = { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
+  return settings === undefined ? state : { ...state, settings: settingsIn(settings) };
+}
+
+export function readClusterOrNull(directory: string): ClusterState | null {
+  try {
+    return readCluster(directory);
+  } catch {
+    return null;
+  }
+}
+
+export function requireCluster(directory: string): ClusterState {
+  const state = readCluster(directory);
+  if (state !== null) return state;
+  throw usageError(`there is no cluster in ${directory}; \`raftkv cluster start\` creates one`, "NO_CLUSTER");
+}
+
+export function requireNode(state: ClusterState, name: string): ClusterNode {
+  const node = state.nodes.find((candidate) => candidate.name === name);
+  if (node !== undefined) return node;
+  const names = state.nodes.map((candidate) => candidate.name).join(", ");
+  throw usageError(`there is no node "${name}" in this cluster; its nodes are ${names}`, "NO_SUCH_NODE");
+}
+
+/** Replaces the cluster file atomically, because another command may read it at any time. */
+export function writeCluster(directory: string, state: ClusterState): void {
+  const { nodes, settings, stopRequested } = state;
+  const content = { format: FORMAT, stopRequested, settings, nodes };
+  const temporary = join(directory, `${FILE}.${process.pid}.tmp`);
+  // Without the flush, a power loss after the rename could leave an empty file and a cluster that cannot start.
+  writeFileSync(temporary, `${JSON.stringify(content, null, 2)}\n`, { flush: true });
+  renameSync(temporary, join(directory, FILE));
+}
+
+/** Applies `change` to the recorded state under the cluster lock, and returns the new state. */
+export async function updateCluster(
+  directory: string,
+  change: (state: ClusterState) => ClusterState,
+): Promise<ClusterState> {
+  // This early check avoids creating a lock file in a directory that has no cluster.
+  requireCluster(directory);
+  return withClusterLock(directory, () => {
+    const state = change(requireCluster(directory));
+    writeCluster(directory, state);
+    return state;
+  });
+}
+
+export function withNode(state: ClusterState, name: string, change: Partial<ClusterNode>): ClusterState {
+  return { ...state, nodes: state.nodes.map((node) => (node.name === name ? { ...node, ...change } : node)) };
+}

@@ -1,0 +1,101 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, statSync } from "node:fs";
+import { open, rename } from "node:fs/promises";
+import type { FileHandle } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import type { Context } from "../../base/context.js";
+import { removingAfterwards } from "../../base/ending-signals.js";
+import { usageError } from "../../base/errors.js";
+import { fileArgument } from "../../input/directory-argument.js";
+import { demandReader } from "../../output/reader-gone.js";
+
+/** Where `snapshot save` writes. */
+export interface SnapshotTarget {
+  /** The file's absolute path, or `-` for standard output. */
+  readonly path: string;
+  /** Runs `body`, and completes the output if `body` succeeds. */
+  fill<T>(body: (write: (piece: Buffer) => Promise<void>) => Promise<T>): Promise<T>;
+}
+
+const STANDARD_OUTPUT = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
+/** A descriptor that the shell has opened. It cannot be replaced by a rename, even if it leads to a regular file. */
+const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/\d+$/;
+
+/** @throws {CliError} BAD_OUTPUT or FILE_EXISTS. */
+export function snapshotTarget(context: Context, file: string, force: boolean): SnapshotTarget {
+  if (STANDARD_OUTPUT.includes(file)) return standardOutput(context);
+  const path = fileArgument(context, "FILE", file);
+  const found = existsSync(path) ? statSync(path) : null;
+  if (found !== null && (found.isFIFO() || (found.isFile() && DESCRIPTOR.test(path)))) return stream(path);
+  const requireWritable = (): void => {
+    if (!existsSync(path)) return;
+    const now = statSync(path);
+    // Only a regular file may be replaced, because the final rename would also replace a device such as `/dev/null`.
+    if (!now.isFile())
+      throw usageError(
+        `${file} is ${now.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
+        "BAD_OUTPUT",
+      );
+    if (!force)
+      throw usageError(`${file} exists: choose another file, or use --force to replace it`, "FILE_EXISTS");
+  };
+  requireWritable();
+  return atomicFile(path, requireWritable);
+}
+
+function standardOutput(context: Context): SnapshotTarget {
+  const { out } = context;
+  if (out.isTTY === true)
+    throw usageError(
+      "a snapshot is binary, and standard output is a terminal: pipe it, or name a file",
+      "BAD_OUTPUT",
+    );
+  demandReader(context);
+  const write = (piece: Buffer): Promise<void> =>
+    new Promise((resolve, reject) => out.write(piece, (error) => (error ? reject(error) : resolve())));
+  return { path: "-", fill: (body) => body(write) };
+}
+
+function stream(path: string): SnapshotTarget {
+  return {
+    path,
+    fill: (body) =>
+      withOpen(path, "w", async (file) => {
+        const result = await body((piece) => file.writeFile(piece));
+        if ((await file.stat()).isFile()) await file.sync();
+        return result;
+      }),
+  };
+}
+
+/** The file appears only once it is complete and synced. */
+function atomicFile(path: string, requireWritable: () => void): SnapshotTarget {
+  // The name is random rather than based on the pid, because pids repeat across containers.
+  const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(6).toString("hex")}.tmp`);
+  return {
+    path,
+    fill: (body) =>
+      removingAfterwards(temporary, async () => {
+        const result = await withOpen(temporary, "wx", async (file) => {
+          const filled = await body((piece) => file.writeFile(piece));
+          await file.sync();
+          return filled;
+        });
+        requireWritable();
+        await rename(temporary, path);
+        await withOpen(dirname(path), "r", (directory) => directory.sync());
+        return result;
+      }),
+  };
+}
+
+async function withOpen<T>(path: string, flags: string, body: (file: FileHandle) => Promise<T>): Promise<T> {
+  const file = await open(path, flags, 0o600).catch((error: unknown) => {
+    throw usageError(`cannot create a file there: ${(error as Error).message}`, "BAD_OUTPUT");
+  });
+  try {
+    return await body(file);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,191 @@
+import type { NodeStatus, StatusMember } from "@raftkv/node";
+import { normalAddress } from "../base/address.js";
+import { statusAlong } from "./probe.js";
+import type { Denial } from "./probe.js";
+import type { Endpoint } from "./endpoints.js";
+import { findAt, findMember } from "./find-member.js";
+import type { Entrance, Found } from "./find-member.js";
+import { withLoginHint } from "./login.js";
+import type { Login } from "./login.js";
+import type { Route } from "./route.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { Tls } from "./tls.js";
+
+/** The most keys for which `quick` hashes a store. Hashing 20,000 keys takes about half a second. */
+const QUICKLY_HASHED_KEYS = 20_000;
+
+/** The timeout for reading a node's cluster id. It is short, so one slow node cannot delay a command for long. */
+const WHICH_CLUSTER_MS = 1_000;
+
+export interface NodeRow {
+  readonly name: string | null;
+  readonly endpoint: string;
+  /** The way by which the node was asked, and by which further requests reach it. */
+  readonly route: Route;
+  readonly reachable: boolean;
+  readonly reason: string | null;
+  readonly status: NodeStatus | null;
+  /** Set if the node answered but denied access. */
+  readonly denial?: Denial | undefined;
+}
+
+function rowOf({ address, name }: Pick<Endpoint, "address" | "name">, { probe, route }: Found): NodeRow {
+  const row = { name, endpoint: address, route };
+  if (!probe.ok)
+    return { ...row, reachable: false, reason: probe.reason, status: null, denial: probe.denial };
+  return { ...row, name: probe.value.name, reachable: true, reason: null, status: probe.value };
+}
+
+/** Asks the members that the rows' nodes list, and that have no row yet. */
+async function otherMembers(rows: readonly NodeRow[], question: Question): Promise<readonly NodeRow[]> {
+  const named = new Set(rows.map((row) => row.name));
+  const others = new Map<string, { address: string; name: string; entrance: Entrance }>();
+  for (const { endpoint, status } of rows) {
+    if (status === null) continue;
+    for (const { name, client } of status.members) {
+      const address = client === null ? null : normalAddress(client);
+      if (address !== null && !named.has(name))
+        others.set(name, { address, name, entrance: { address: endpoint, status } });
+    }
+  }
+  const all = [...others.values()].map(async (other) => {
+    const found = await findMember(other, other.entrance, question);
+    const row = rowOf(other, found);
+    if (row.name === other.name || !named.has(row.name)) return [row];
+    // The address leads to a node that has a row already, as when all members advertise the same address.
+    if (found.isOld === true || row.status?.clusterId !== other.entrance.status.clusterId)
+      return rows.some(({ endpoint }) => endpoint === other.address) ? [] : [row];
+    const reason = `its address leads to ${row.name}, and it does not answer through ${other.entrance.address}`;
+    return [rowOf(other, { ...found, probe: { ok: false, reason } })];
+  });
+  return (await Promise.all(all)).flat();
+}
+
+/** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
+function couldBeMember({ endpoint, name }: NodeRow, member: StatusMember): boolean {
+  if (member.client !== null) return normalAddress(member.client) === endpoint;
+  return name === null || member.name === name;
+}
+
+/**
+ * Drops the unreachable endpoints that belong to no current member. They occur because the cluster file still lists
+ * members that were removed or moved. An endpoint that the user gave is kept, with a note that no member has it.
+ */
+function withoutFormerMembers(rows: readonly NodeRow[], endpoints: readonly Endpoint[]): readonly NodeRow[] {
+  const members = rows.flatMap(({ status }) => status?.members ?? []);
+  if (members.length === 0) return rows;
+  return rows.flatMap((row, at) => {
+    if (row.reachable || members.some((member) => couldBeMember(row, member))) return [row];
+    if (endpoints[at]?.isWanted !== true) return [];
+    return [{ ...row, name: null, reason: `${row.reason}, and no member has this address` }];
+  });
+}
+
+function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
+  const names = new Map<string | null, string>();
+  for (const { status } of rows)
+    for (const { client, name } of status?.members ?? [])
+      if (client !== null) names.set(normalAddress(client), name);
+  return rows.map((row) => (row.name === null ? { ...row, name: names.get(row.endpoint) ?? null } : row));
+}
+
+/** `quick` hashes only small stores. A number selects the revision to hash. */
+export type HashWanted = boolean | number | "quick";
+
+interface Question {
+  readonly timeoutMs: number;
+  readonly hash?: HashWanted;
+  readonly tls?: Tls | null;
+  readonly login?: Login | null;
+}
+
+async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
+  const { endpoint: address, name, route, status } = row;
+  if (status === null || hash === false || (hash === "quick" && status.keys > QUICKLY_HASHED_KEYS))
+    return row;
+  const probe = await statusAlong(route, hash === "quick" || hash, question);
+  return probe.ok || hash !== "quick" ? rowOf({ address, name }, { route, probe }) : row;
+}
+
+/**
+ * Probes every endpoint and then the other members that those nodes list, so one endpoint reveals the whole cluster.
+ */
+export async function readNodeRows(
+  endpoints: readonly Endpoint[],
+  question: Question,
+): Promise<readonly NodeRow[]> {
+  const given = await Promise.all(
+    endpoints.map(async (one) => rowOf(one, await findAt(one.address, question))),
+  );
+  const rows = nameUnreachable(withoutFormerMembers(given, endpoints));
+  const found = [...rows, ...(await otherMembers(rows, question))];
+  const all = await Promise.all(found.map((row) => withHash(row, question)));
+  return all.sort((a, b) =>
+    (a.name ?? a.endpoint).localeCompare(b.name ?? b.endpoint, "en", { numeric: true }),
+  );
+}
+
+/** @throws {CliError} UNAUTHENTICATED, LOGIN_FAILED or PERMISSION_DENIED if any node denied access. */
+export function requireAccess(
+  answers: readonly { readonly denial?: Denial | undefined; readonly reason: string | null }[],
+): void {
+  for (const { denial, reason } of answers)
+    if (denial !== undefined)
+      throw new CliError(denial, EXIT.refused, withLoginHint(denial, reason ?? denial));
+}
+
+/**
+ * Throws WRONG_CLUSTER if a node is in a cluster other than `wanted`. If `wanted` is null, throws MIXED_CLUSTERS if the
+ * nodes belong to several clusters.
+ */
+export function requireOneCluster(rows: readonly NodeRow[], wanted: string | null = null): void {
+  const clusters = new Map<string, string[]>();
+  for (const { endpoint, name, status } of rows) {
+    const id = status?.clusterId ?? null;
+    if (id === null || id === wanted) continue;
+    clusters.set(id, [...(clusters.get(id) ?? []), `${name ?? ""} (${endpoint})`]);
+  }
+  const parts = [...clusters].map(([id, names]) => `${names.join(", ")} of cluster ${id}`).join("; ");
+  if (wanted !== null && clusters.size > 0)
+    throw new CliError("WRONG_CLUSTER", EXIT.refused, `expected cluster ${wanted}, but found ${parts}`);
+  if (clusters.size > 1)
+    throw usageError(
+      `the endpoints belong to ${clusters.size} clusters, not one: ${parts}`,
+      "MIXED_CLUSTERS",
+    );
+}
+
+/** Probes only these endpoints, for a command that any of them can serve. If there are several, each gets little time. */
+export function askNodes(endpoints: readonly Endpoint[], question: Question): Promise<readonly NodeRow[]> {
+  const limitMs = endpoints.length > 1 ? WHICH_CLUSTER_MS : Infinity;
+  const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, limitMs) };
+  return Promise.all(
+    endpoints.map(async (one) => rowOf(one, { route: one, probe: await statusAlong(one, false, brief) })),
+  );
+}
+
+/** Returns true if only witnesses have answered, so that a question about the data must go to another member. */
+export function needsOthers(rows: readonly NodeRow[]): boolean {
+  const statuses = rows.flatMap(({ status }) => status ?? []);
+  return statuses.length > 0 && statuses.every(({ witness }) => witness);
+}
+
+/**
+ * Moves the endpoints of clusters other than `wanted` to the end, for a command that uses the first one that answers.
+ * If `wanted` is null and there are several clusters, it throws MIXED_CLUSTERS.
+ */
+export async function endpointsOfOneCluster(
+  endpoints: readonly Endpoint[],
+  wanted: string | null,
+  { login = null, timeoutMs, tls }: Question,
+): Promise<readonly Endpoint[]> {
+  if (endpoints.length === 1) return endpoints;
+  const rows = await askNodes(endpoints, { timeoutMs, tls: tls ?? null, login });
+  if (wanted === null) {
+    requireOneCluster(rows);
+    return endpoints;
+  }
+  const foreign = endpoints.filter((_, at) => (rows[at]?.status?.clusterId ?? wanted) !== wanted);
+  return [...endpoints.filter((one) => !foreign.includes(one)), ...foreign];
+}

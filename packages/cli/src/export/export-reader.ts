@@ -1,0 +1,123 @@
+import { LINE_FIELDS, parseExportLine } from "./export-format.js";
+import type { FurtherCounts } from "./export-format.js";
+import { badLine, fieldsOf } from "./line-fields.js";
+import type { RecordLine, StreamLine } from "./stream-lines.js";
+import { UnknownFields } from "./unknown-fields.js";
+import { linesOf } from "../input/json-lines.js";
+import { counted } from "../input/numbers.js";
+import { SeenKeys } from "../input/seen-keys.js";
+
+/** The most warnings about repeated keys. Without a limit, a file pasted twice would flood the terminal. */
+const REPEATS_NAMED = 10;
+
+export interface ExportEntry {
+  readonly kind: "entry";
+  readonly key: Buffer;
+  readonly value: Buffer;
+  /** The remaining lifetime, or 0 if the key does not expire. */
+  readonly ttlMs: number;
+  readonly line: number;
+  readonly isRepeated: boolean;
+}
+
+/** Reads and validates an export, which may have been edited by hand, and counts its contents. */
+export class ExportReader {
+  /** The number of keys according to the header. */
+  total = 0;
+  count = 0;
+  /** The number of keys that were skipped because they have a lease. */
+  withLease = 0;
+  streams = 0;
+  records = 0;
+  /** Whether the end line has been read. An export without it is truncated. */
+  isEnded = false;
+  readonly #warn: (text: string) => void;
+  readonly #seen = new SeenKeys();
+  #repeats = 0;
+  /** The expected sequence number of the next record, or null before the first stream. */
+  #nextSeq: number | null = null;
+
+  constructor(warn: (text: string) => void) {
+    this.#warn = warn;
+  }
+
+  /** Yields the keys, streams and records to import, in order. @throws {CliError} BAD_INPUT, TOO_LARGE. */
+  async *entries(
+    input: AsyncIterable<unknown>,
+  ): AsyncGenerator<ExportEntry | StreamLine | RecordLine, void, undefined> {
+    const unknown = new UnknownFields(this.#warn);
+    let headNumber: number | null = null;
+    for await (const { text, number } of linesOf(input)) {
+      if (this.isEnded) throw badLine(number, "follows the export's end line: import one export at a time");
+      const fields = fieldsOf(text, number);
+      const line = parseExportLine(fields, number, headNumber === null);
+      unknown.check(fields, LINE_FIELDS[line.kind], number);
+      if (line.kind === "head") {
+        headNumber = number;
+        this.total = line.keys;
+      } else if (line.kind === "end") this.#end(line, number);
+      else if (line.kind === "stream" || line.kind === "record") yield this.#inOrder(line, number);
+      else {
+        this.count += 1;
+        // Leased keys are skipped, because leases are not exported. A lock imported without its lease would never
+        // expire.
+        if (line.hasLease) this.withLease += 1;
+        else
+          yield {
+            kind: "entry",
+            key: line.key,
+            value: line.value,
+            ttlMs: line.ttlMs,
+            line: number,
+            isRepeated: this.#isRepeated(line.key, number),
+          };
+      }
+    }
+    if (this.#repeats > REPEATS_NAMED) this.#warn(`${this.#repeats} lines in all repeat a key`);
+    if (this.isEnded && this.total !== this.count)
+      this.#warn(`line ${headNumber} counts ${counted(this.total, "key")}, but the export has ${this.count}`);
+  }
+
+  #inOrder(line: StreamLine | RecordLine, number: number): StreamLine | RecordLine {
+    if (line.kind === "stream") {
+      this.streams += 1;
+      this.#nextSeq = line.first;
+      return line;
+    }
+    if (this.#nextSeq === null) throw badLine(number, "is a record, but no stream line precedes it");
+    if (line.seq !== this.#nextSeq)
+      throw badLine(
+        number,
+        `has the record ${line.seq} where ${this.#nextSeq} was expected: a stream has no gaps`,
+      );
+    this.#nextSeq += 1;
+    this.records += 1;
+    return line;
+  }
+
+  #end(line: FurtherCounts & { readonly keys: number }, number: number): void {
+    this.isEnded = true;
+    this.total -= line.leftOut;
+    for (const [noun, said, found] of [
+      ["key", line.keys, this.count],
+      ["stream", line.streams, this.streams],
+      ["record", line.records, this.records],
+    ] as const) {
+      if (said === found) continue;
+      throw badLine(
+        number,
+        `counts ${counted(said, noun)}, but the export has ${found}: if lines were ${said < found ? "added" : "removed"} ` +
+          `on purpose, write "${noun}s":${found} there${noun === "key" ? " and in the header" : ""}`,
+      );
+    }
+  }
+
+  #isRepeated(key: Buffer, number: number): boolean {
+    const before = this.#seen.add(key, number);
+    if (before === null) return false;
+    this.#repeats += 1;
+    if (this.#repeats <= REPEATS_NAMED)
+      this.#warn(`line ${number} has the same key as line ${before}: the later value wins`);
+    return true;
+  }
+}

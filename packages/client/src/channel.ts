@@ -1,0 +1,88 @@
+import { Logins } from "./requests/logins.js";
+import { Dispatcher } from "./requests/dispatcher.js";
+import type { Requester } from "./transport/connection-listeners.js";
+import type { Dial } from "./transport/connection-pool.js";
+import { Connection } from "./transport/connection.js";
+import type { LeaderFinderOwner } from "./transport/leader-finder-owner.js";
+import { LeaderFinder } from "./transport/leader-finder.js";
+import { LeaseKeeper } from "./requests/lease-keeper.js";
+import type { Settings } from "./options/options.js";
+import { unavailable } from "./requests/outcome.js";
+import { WatchSet } from "./watch/watch-set.js";
+
+/** The connections, requests, watches and leases of one `connect` call, shared by a client and its namespaces. */
+export class Channel {
+  readonly settings: Settings;
+  readonly finder: LeaderFinder;
+  readonly dispatcher: Dispatcher;
+  readonly watches: WatchSet;
+  readonly leases: LeaseKeeper;
+  /** Null if the client has no user. */
+  readonly logins: Logins | null;
+  #closing: Promise<void> | null = null;
+
+  /** @param onChange called whenever a node may have become available. */
+  constructor(settings: Settings, onChange: () => void) {
+    const { credentials, timeoutMs } = settings;
+    const logins: Logins | null =
+      credentials === null
+        ? null
+        : new Logins(credentials, timeoutMs, {
+            nextRequestId: () => dispatcher.nextRead(),
+            anyConnection: () => finder.connectionFor("serializable"),
+          });
+    const requester: Requester = {
+      replied: (connection, replies) => dispatcher.replied(connection, replies),
+      watched: (connection, events) => watches.watched(connection, events),
+      watchEnded: (watchId, refusal) => watches.watchEnded(watchId, refusal),
+      logIn: logins === null ? null : (connection) => logins.logIn(connection),
+      ticket: () => logins?.ticket ?? null,
+      roomAgain: () => dispatcher.schedule(),
+    };
+    const dial: Dial = (target, topology) => new Connection(target, settings, topology, requester);
+    const owner: LeaderFinderOwner = {
+      tryAgain: () => {
+        onChange();
+        dispatcher.schedule();
+      },
+      lost: (connection, error) => {
+        dispatcher.lost(connection, error);
+        watches.left(connection);
+      },
+      gone: (error) => {
+        dispatcher.gone(error);
+        this.leases.loseAll(error);
+      },
+      superseded: (connection) => {
+        dispatcher.superseded(connection);
+        watches.left(connection);
+      },
+      left: (connection) => watches.left(connection),
+    };
+    const finder = new LeaderFinder(settings, owner, dial);
+    const dispatcher: Dispatcher = new Dispatcher(finder, settings, logins);
+    const watches = new WatchSet(dispatcher, timeoutMs, () => unavailable(finder, timeoutMs));
+    this.settings = settings;
+    this.finder = finder;
+    this.logins = logins;
+    this.dispatcher = dispatcher;
+    this.watches = watches;
+    this.leases = new LeaseKeeper(dispatcher, timeoutMs, () => finder.limits);
+  }
+
+  close(): Promise<void> {
+    if (this.#closing === null) {
+      let gone = (): void => {};
+      // The promise is stored first, because a lease's abort listener may call `close` again.
+      this.#closing = new Promise<void>((resolve) => {
+        gone = resolve;
+      });
+      this.logins?.close();
+      this.leases.close();
+      this.watches.close();
+      this.dispatcher.close();
+      void this.finder.close().then(gone);
+    }
+    return this.#closing;
+  }
+}

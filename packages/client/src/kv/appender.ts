@@ -1,0 +1,350 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, queueMicrotask, setTimeout } from "@raftkv/protocol/timers";
+import { TxnCall } from "../calls/txn-call.js";
+import { Chain, brokenError } from "../requests/chain.js";
+import { checkOperation } from "../model/operations.js";
+import type { Operation } from "../model/operations.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import { REQUEST_NAMES, toCallback, toMilliseconds, toSignal } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+import { waitWithin } from "../requests/wait-within.js";
+import type { Requests } from "../requests/requests.js";
+import type { TxnResult } from "../model/txn.js";
+import { whenAborted } from "../base/when-aborted.js";
+
+/**
+ * Receives the outcome of a batch; exactly one of `result` and `error` is null. If the callback returns a promise, the
+ * next callback waits for it.
+ */
+export type AppendCallback = (result: TxnResult | null, error: RaftKvError | null) => unknown;
+
+export interface AppenderOptions {
+  /** The maximum number of batches in flight, clamped to between 1 and 16. Defaults to 2. */
+  readonly pipelineSize?: number;
+  /** Called for every batch that has no callback of its own. */
+  readonly defaultCallback?: AppendCallback;
+  /** How long an accepted batch is retried before its outcome counts as unknown. Defaults to 30,000 ms. */
+  readonly batchTimeoutMs?: number;
+}
+
+export const APPENDER_OPTIONS = new OptionNames<AppenderOptions>({
+  pipelineSize: true,
+  defaultCallback: true,
+  batchTimeoutMs: true,
+});
+
+const WAIT_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
+  ignores: ["pipelineSize", "defaultCallback", "batchTimeoutMs"],
+  mayBeCallback: true,
+});
+
+const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
+
+/** Lets an appender detect that it is being called from inside one of its own callbacks. */
+const running = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
+
+class Batch {
+  readonly call: TxnCall;
+  readonly callback: AppendCallback | null;
+  /** Called as soon as the reply arrives, without waiting for the callbacks of earlier batches. */
+  readonly onAnswer: AppendCallback | null;
+  answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
+  readonly onAnswered: (() => void)[] = [];
+  readonly onReported: (() => void)[] = [];
+
+  constructor(call: TxnCall, callback: AppendCallback | null, onAnswer: AppendCallback | null) {
+    this.call = call;
+    this.callback = callback;
+    this.onAnswer = onAnswer;
+  }
+}
+
+interface Waiter {
+  readonly batch: Batch;
+  readonly accept: () => void;
+  readonly refuse: (error: unknown) => void;
+}
+
+/**
+ * An ordered pipeline of atomic batches. The cluster applies the batches exactly once and in the order in which they
+ * were accepted, even across reconnects and leader changes. A batch is applied only if all earlier ones were, so the
+ * first failure ends the appender. After an OUTCOME_UNKNOWN, batches that were already sent may still succeed, and each
+ * gets its own outcome.
+ *
+ * Callbacks run one at a time, in batch order (C3). A batch that is rejected before it is accepted (INVALID_ARGUMENT,
+ * TOO_LARGE, TIMEOUT) does not affect the appender.
+ */
+export class Appender {
+  readonly pipelineSize: number;
+  readonly #requests: Requests;
+  readonly #defaultCallback: AppendCallback | null;
+  readonly #batchTimeoutMs: number;
+  readonly #chain = new Chain();
+  /** The accepted batches, in order. A batch is removed when its callback starts. */
+  readonly #batches: Batch[] = [];
+  /** The batch whose callback is running. */
+  #reporting: Batch | null = null;
+  #unanswered = 0;
+  #waiters: Waiter[] = [];
+  /**
+   * The appends that were made inside a callback and are waiting for room in the pipeline. They are admitted before
+   * `#waiters`. Queueing them behind `#waiters` could deadlock, because `#waiters` may be waiting for that callback to
+   * end.
+   */
+  #callbackWaiters: Waiter[] = [];
+  #failure: RaftKvError | null = null;
+  #closed = false;
+  #isReporting = false;
+
+  /** Use `client.appender`. */
+  constructor(requests: Requests, options: AppenderOptions) {
+    this.pipelineSize = toPipelineSize(options.pipelineSize ?? PIPELINE_SIZE.default);
+    this.#requests = requests;
+    this.#defaultCallback = toCallback("defaultCallback", options.defaultCallback);
+    this.#batchTimeoutMs = toMilliseconds("batchTimeoutMs", options.batchTimeoutMs, 30_000);
+  }
+
+  /**
+   * Appends a batch.
+   * - With `callback`, the promise resolves once the batch is accepted, which is immediate unless the pipeline is full.
+   *   The callback receives the outcome.
+   * - Without `callback`, the promise resolves with the result after the callbacks of all earlier batches have run. If
+   *   `append` is called from one of those callbacks, it resolves as soon as the reply arrives, to avoid a deadlock.
+   *
+   * `options` limit only the wait for acceptance. Do not modify the batch's Uint8Arrays until the outcome is reported.
+   * @throws {RaftKvError} CLOSED if the appender is closed or an earlier batch failed (see `cause`); TIMEOUT, TOO_LARGE
+   * or INVALID_ARGUMENT if the batch was not accepted. Without `callback`, it also throws the errors of `client.put`,
+   * and SESSION_EXPIRED, which means that neither this batch nor a later one was applied.
+   */
+  append(operations: readonly Operation[]): Promise<TxnResult>;
+  append(operations: readonly Operation[], callback: AppendCallback, options?: RequestOptions): Promise<void>;
+  append(
+    operations: readonly Operation[],
+    callback: AppendCallback | null = null,
+    options: RequestOptions = NO_OPTIONS,
+  ): Promise<unknown> {
+    try {
+      WAIT_OPTIONS.check("append", options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    if (callback !== null) return this.#accept(operations, callback, options);
+    return new Promise((resolve, reject) => {
+      const byDefault = this.#defaultCallback;
+      const settle: AppendCallback = (result, error) => (error === null ? resolve(result) : reject(error));
+      const onReported: AppendCallback = (result, error) => {
+        settle(result, error);
+        return byDefault?.(result, error);
+      };
+      this.#accept(operations, onReported, options, this.#isInside ? settle : null).catch(reject);
+    });
+  }
+
+  /**
+   * Resolves when all batches appended so far are durable and their callbacks have run. Inside a callback, it waits
+   * only for the replies to batches that are already accepted or were appended by a callback. The appender stays open.
+   * @throws {RaftKvError} the error of the first failed batch, or TIMEOUT if some batch is still unanswered.
+   */
+  async flush(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    WAIT_OPTIONS.check("flush", options);
+    await waitWithin(this.#settled(), options, notSettled);
+    if (this.#failure !== null) throw this.#failure;
+  }
+
+  /**
+   * Stops accepting batches, and rejects waiting appends with CLOSED. Resolves when every accepted batch is answered
+   * and its callback has run. Inside a callback, it does not wait for callbacks (C4).
+   * @throws {RaftKvError} TIMEOUT if some batch is still unanswered. The appender is closed anyway.
+   */
+  async close(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    WAIT_OPTIONS.check("close", options);
+    this.#closed = true;
+    this.#refuseWaiters(closedError());
+    await waitWithin(this.#settled(), options, notSettled);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  get #isInside(): boolean {
+    const store = running.getStore();
+    return store !== undefined && store.appender === this && !store.isOver;
+  }
+
+  #accept(
+    operations: readonly Operation[],
+    callback: AppendCallback,
+    { timeoutMs, signal }: RequestOptions,
+    onAnswer: AppendCallback | null = null,
+  ): Promise<void> {
+    const isInside = this.#isInside;
+    return new Promise((resolve, reject) => {
+      toCallback("the callback", callback);
+      toSignal(signal);
+      if (this.#closed) throw closedError();
+      if (this.#failure !== null) throw brokenError(this.#failure);
+      signal?.throwIfAborted();
+      const batch = new Batch(toCall(operations, this.#requests), callback, onAnswer);
+      const others = isInside ? this.#callbackWaiters : this.#waiters;
+      if (others.length === 0 && this.#hasRoom(isInside)) {
+        this.#send(batch);
+        resolve();
+        return;
+      }
+      const waitMs = toMilliseconds("timeoutMs", timeoutMs, 0);
+      const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
+      const timer = waitMs === 0 ? null : setTimeout(() => giveUp(noRoomError(waitMs)), waitMs);
+      const end = (): void => {
+        if (timer !== null) clearTimeout(timer);
+        forgetSignal?.();
+      };
+      const waiter: Waiter = {
+        batch,
+        accept: () => {
+          end();
+          resolve();
+        },
+        refuse: (error) => {
+          end();
+          reject(error);
+          for (const listener of [...batch.onAnswered, ...batch.onReported]) listener();
+        },
+      };
+      const giveUp = (error: unknown): void => {
+        this.#waiters = this.#waiters.filter((one) => one !== waiter);
+        this.#callbackWaiters = this.#callbackWaiters.filter((one) => one !== waiter);
+        waiter.refuse(error);
+      };
+      others.push(waiter);
+    });
+  }
+
+  /**
+   * Returns whether another batch may be sent. At most `pipelineSize` batches may be unanswered. A caller outside a
+   * callback must also wait while `pipelineSize` answered batches are waiting for their callbacks, so that slow
+   * callbacks slow down the producer.
+   */
+  #hasRoom(isInside: boolean): boolean {
+    if (this.#unanswered >= this.pipelineSize) return false;
+    return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;
+  }
+
+  #send(batch: Batch): void {
+    this.#batches.push(batch);
+    this.#unanswered += 1;
+    this.#requests.submit(batch.call, this.#batchTimeoutMs, null, this.#chain).then(
+      (result) => this.#answered(batch, result as TxnResult, null),
+      (error: unknown) => this.#answered(batch, null, error as RaftKvError),
+    );
+  }
+
+  /** Frees the batch's pipeline slot before its callback runs (C3). */
+  #answered(batch: Batch, result: TxnResult | null, error: RaftKvError | null): void {
+    batch.answer = { result, error };
+    this.#unanswered -= 1;
+    batch.onAnswer?.(result, error);
+    for (const listener of batch.onAnswered) listener();
+    if (error !== null && this.#failure === null) {
+      this.#failure = error;
+      this.#refuseWaiters(brokenError(error));
+    }
+    this.#admit();
+    if (!this.#isReporting) void this.#runCallbacks();
+  }
+
+  #admit(): void {
+    while (this.#callbackWaiters.length > 0 && this.#hasRoom(true)) this.#admitFirst(this.#callbackWaiters);
+    while (this.#waiters.length > 0 && this.#hasRoom(false)) this.#admitFirst(this.#waiters);
+  }
+
+  #admitFirst(waiters: Waiter[]): void {
+    const waiter = waiters.shift();
+    if (waiter === undefined) return;
+    this.#send(waiter.batch);
+    waiter.accept();
+  }
+
+  #refuseWaiters(error: RaftKvError): void {
+    const waiters = [...this.#callbackWaiters, ...this.#waiters];
+    this.#callbackWaiters = [];
+    this.#waiters = [];
+    for (const waiter of waiters) waiter.refuse(error);
+  }
+
+  async #runCallbacks(): Promise<void> {
+    this.#isReporting = true;
+    for (;;) {
+      const batch = this.#batches[0];
+      const answer = batch?.answer ?? null;
+      if (batch === undefined || answer === null) break;
+      this.#batches.shift();
+      this.#reporting = batch;
+      this.#admit();
+      const store = { appender: this, isOver: false };
+      try {
+        const returned = running.run(store, () => batch.callback?.(answer.result, answer.error));
+        if (isPromise(returned)) await returned;
+      } catch (error) {
+        // The error surfaces as an uncaught exception, as it would from an event listener. The appender continues (J).
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+      store.isOver = true;
+      this.#reporting = null;
+      for (const listener of batch.onReported) listener();
+    }
+    this.#isReporting = false;
+  }
+
+  async #settled(): Promise<void> {
+    const isInside = this.#isInside;
+    // Inside a callback, `#waiters` are skipped. They may get room only after the callback has returned, so waiting for
+    // them here could deadlock.
+    const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
+    const waiting = waiters.map(({ batch }) => batch);
+    const reporting = this.#reporting === null || isInside ? [] : [this.#reporting];
+    const all = [...reporting, ...this.#batches, ...waiting].map((batch) => {
+      if (isInside && batch.answer !== null) return Promise.resolve();
+      const listeners = isInside ? batch.onAnswered : batch.onReported;
+      return new Promise<void>((resolve) => listeners.push(resolve));
+    });
+    await Promise.all(all);
+  }
+}
+
+export function toPipelineSize(size: number): number {
+  return Math.min(PIPELINE_SIZE.max, Math.max(PIPELINE_SIZE.min, Math.trunc(size) || PIPELINE_SIZE.min));
+}
+
+function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
+}
+
+function toCall(operations: readonly Operation[], requests: Requests): TxnCall {
+  if (!Array.isArray(operations) || operations.length === 0) {
+    throw new RaftKvError("INVALID_ARGUMENT", "a batch is an array of at least one operation");
+  }
+  const ops = (operations as readonly Operation[]).map(checkOperation);
+  const call = new TxnCall({
+    txn: { compares: [], then: ops.map(({ op }) => op), else: [] },
+    then: ops,
+    else: [],
+  });
+  requests.check(call);
+  return call;
+}
+
+function notSettled(waitMs: number): string {
+  return `some batches or their callbacks did not finish within ${waitMs} ms; they are still in progress`;
+}
+
+function closedError(): RaftKvError {
+  return new RaftKvError("CLOSED", "the appender is closed");
+}
+
+function noRoomError(waitMs: number): RaftKvError {
+  return new RaftKvError("TIMEOUT", `the pipeline was full for ${waitMs} ms: the batch was not accepted`);
+}

@@ -1,0 +1,233 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes, KindOf } from "../base/bytes.js";
+import type { Call } from "../calls/call.js";
+import { deleteCall, getCall, incrementCall, putCall, touchCall } from "../calls/checked-calls.js";
+import { timeToLiveCall } from "../calls/time-to-live-call.js";
+import { txnCall } from "../calls/txn-call.js";
+import { SUBMIT, listExpiringKeys } from "./expiring-keys.js";
+import type { ExpiringKey } from "./expiring-keys.js";
+import type { Range } from "../model/key-range.js";
+import type { KeyValue } from "../model/key-value.js";
+import { checkNamespace, compare, increment } from "../model/operations.js";
+import type {
+  IncrementExistingOptions,
+  IncrementOptions,
+  PutOptions,
+  TouchOptions,
+} from "../model/key-options.js";
+import { NO_OPTIONS } from "../options/option-names.js";
+import { REQUEST_OPTIONS, toMilliseconds, toSignal } from "../options/options.js";
+import type { DeleteOptions, GetOptions, RequestOptions, Settings } from "../options/options.js";
+import { RangeReader } from "./range-query.js";
+import type { CountOptions, RangeOptions, RangeResult } from "./range-query.js";
+import type { Requests } from "../requests/requests.js";
+import type { DeleteResult, IncrementResult, PutResult } from "../model/results.js";
+import { Txn } from "../model/txn.js";
+import type { TxnResult } from "../model/txn.js";
+
+/** The part of `Client` that reads and writes keys. */
+export class KeyValueClient {
+  readonly #requests: Requests;
+  readonly #settings: Settings;
+  readonly #ranges: RangeReader;
+  readonly #prefix: string;
+
+  /** @param prefix the namespace's prefix in Latin-1. */
+  constructor(requests: Requests, settings: Settings, prefix: string) {
+    this.#prefix = prefix;
+    this.#requests = requests;
+    this.#settings = settings;
+    this.#ranges = new RangeReader(requests, settings);
+  }
+
+  /**
+   * Sets a key. Resolves once a majority of the nodes has the write on disk.
+   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, LEASE_NOT_FOUND, UNAVAILABLE, OVERLOADED, NO_SPACE, TIMEOUT or
+   * CLOSED if the put had no effect; OUTCOME_UNKNOWN if it was sent but never answered (C1).
+   */
+  put<K extends Bytes>(
+    key: K,
+    value: Bytes,
+    options: PutOptions = NO_OPTIONS,
+  ): Promise<PutResult<KindOf<K>>> {
+    let call: Call;
+    try {
+      call = putCall(key, value, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#submit(call, options) as Promise<PutResult<KindOf<K>>>;
+  }
+
+  /**
+   * Reads a key, or returns null if it does not exist. The read is retried until the timeout.
+   * @throws {RaftKvError} TOO_LARGE, INVALID_ARGUMENT, UNAVAILABLE, OVERLOADED, TIMEOUT, CLOSED. With the `revision`
+   * option, also COMPACTED and FUTURE_REVISION.
+   */
+  get<K extends Bytes>(key: K, options: GetOptions = NO_OPTIONS): Promise<KeyValue<KindOf<K>> | null> {
+    let call: Call;
+    try {
+      call = getCall(key, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#submit(call, options) as Promise<KeyValue<KindOf<K>> | null>;
+  }
+
+  /**
+   * Atomically adds to a counter, which starts at 0. With `onlyIfExists`, a missing key stays missing and the result is
+   * null. Fails like `put`, or with NOT_A_NUMBER or COUNTER_OVERFLOW.
+   */
+  increment(key: Bytes, by: IncrementExistingOptions): Promise<IncrementResult | null>;
+  increment(key: Bytes, by?: number | IncrementOptions, ...surplus: []): Promise<IncrementResult>;
+  increment(
+    key: Bytes,
+    by: number | IncrementOptions | IncrementExistingOptions = 1,
+    ...surplus: []
+  ): Promise<IncrementResult | null> {
+    let call: Call;
+    try {
+      call = incrementCall(key, by, surplus);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    if (typeof by === "number") return this.#submit(call, NO_OPTIONS) as Promise<IncrementResult>;
+    if ("onlyIfExists" in by && by.onlyIfExists) return this.#incrementExisting(key, by);
+    return this.#submit(call, by) as Promise<IncrementResult>;
+  }
+
+  async #incrementExisting(key: Bytes, options: IncrementExistingOptions): Promise<IncrementResult | null> {
+    const txn = new Txn(null).if(compare(key).version.greaterThan(0)).then(increment(key, options.by ?? 1));
+    const { results, revision } = (await this.#submit(txnCall(txn.build()), options)) as TxnResult;
+    return results[0]?.kind === "increment" ? { value: results[0].value, revision } : null;
+  }
+
+  /** Gives a key a new TTL and keeps its value. Resolves with false if the key does not exist. Fails like `put`. */
+  async touch(key: Bytes, options: TouchOptions): Promise<boolean> {
+    try {
+      await this.#submit(touchCall(key, options), options);
+      return true;
+    } catch (error) {
+      if (error instanceof RaftKvError && error.code === "KEY_NOT_FOUND") return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Returns the time until a key expires through its TTL or its lease, or null if the key does not exist. `remainingMs`
+   * is null for a key that does not expire. Fails like `get`, or with NOT_UPGRADED.
+   */
+  async timeToLive(
+    key: Bytes,
+    options: RequestOptions = NO_OPTIONS,
+  ): Promise<{ readonly remainingMs: number | null } | null> {
+    REQUEST_OPTIONS.check("timeToLive", options);
+    return (await this.#submit(timeToLiveCall(toBytes("key", key)), options)) as {
+      remainingMs: number | null;
+    } | null;
+  }
+
+  /** Lists the keys that have a TTL, soonest to expire first. Fails like `get`. */
+  expiringKeys(options: RequestOptions = NO_OPTIONS): AsyncGenerator<ExpiringKey, void, undefined> {
+    return listExpiringKeys((call, given) => this.#submit(call, given), options);
+  }
+
+  /** Deletes a key, or all keys of a range in one revision. Fails like `put`. */
+  delete<K extends Bytes>(
+    keys: K | Range<K>,
+    options: DeleteOptions = NO_OPTIONS,
+  ): Promise<DeleteResult<KindOf<K>>> {
+    let call: Call;
+    try {
+      call = deleteCall(keys, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#submit(call, options) as Promise<DeleteResult<KindOf<K>>>;
+  }
+
+  /**
+   * Iterates over a range in key order. All pages are read at one revision, and `timeoutMs` applies to each page. From
+   * the second page on, each read protects that revision from compaction for one minute.
+   * @throws {RaftKvError} the errors of `get`, and COMPACTED if the revision is compacted during the iteration.
+   */
+  async *range<K extends Bytes>(
+    keys: Range<K>,
+    options: RangeOptions = NO_OPTIONS,
+  ): AsyncGenerator<KeyValue<KindOf<K>>, void, undefined> {
+    for await (const { entries } of this.#ranges.pages("range", keys, options)) {
+      yield* entries as KeyValue<KindOf<K>>[];
+    }
+  }
+
+  /** Reads a range one page at a time. Each page carries the revision and says whether more pages follow. */
+  async *rangePages<K extends Bytes>(
+    keys: Range<K>,
+    options: RangeOptions = NO_OPTIONS,
+  ): AsyncGenerator<RangeResult<KindOf<K>>, void, undefined> {
+    for await (const { entries, more, revision } of this.#ranges.pages("rangePages", keys, options)) {
+      yield { revision, entries: entries as KeyValue<KindOf<K>>[], more };
+    }
+  }
+
+  /** Reads a whole range into memory. Use `range` if the range may be large. */
+  async getRange<K extends Bytes>(
+    keys: Range<K>,
+    options: RangeOptions = NO_OPTIONS,
+  ): Promise<RangeResult<KindOf<K>>> {
+    let all: KeyValue[] = [];
+    let revision = 0;
+    let more = false;
+    for await (const page of this.#ranges.pages("getRange", keys, options)) {
+      if (all.length === 0) all = page.entries.slice();
+      else for (const kv of page.entries) all.push(kv);
+      ({ revision, more } = page);
+    }
+    return { revision, entries: all as KeyValue<KindOf<K>>[], more };
+  }
+
+  /** Counts the keys in a range. Fails like `get`. */
+  count(keys: Range, options: CountOptions = NO_OPTIONS): Promise<number> {
+    return this.#ranges.count(keys, options);
+  }
+
+  /** Starts a transaction: `client.txn().if(…).then(…).else(…).commit()`. `txn<string>()` types its keys as strings. */
+  txn<K extends Bytes = Bytes>(): Txn<K> {
+    return new Txn<K>((transaction, options) => {
+      try {
+        checkNamespace(transaction, this.#prefix);
+      } catch (error) {
+        return Promise.reject(error);
+      }
+      return this.#submit(txnCall(transaction), options);
+    });
+  }
+
+  /** Only raftkv's own packages use this. */
+  [SUBMIT](call: Call, options: RequestOptions): Promise<unknown> {
+    return this.#submit(call, options);
+  }
+
+  #submit(call: Call, options: RequestOptions): Promise<unknown> {
+    return submitCall(this.#requests, this.#settings, call, options);
+  }
+}
+
+/** This function is not `async` and creates no closure, so a request costs one promise and few objects. */
+export function submitCall(
+  requests: Requests,
+  settings: Settings,
+  call: Call,
+  options: RequestOptions,
+): Promise<unknown> {
+  let timeoutMs: number;
+  let signal: AbortSignal | null;
+  try {
+    timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, settings.timeoutMs);
+    signal = toSignal(options.signal);
+  } catch (error) {
+    return Promise.reject(error);
+  }
+  return requests.submit(call, timeoutMs, signal);
+}

@@ -1,0 +1,36 @@
+import { INCREMENT_NAMES, PUT_NAMES } from "./operations.js";
+import type { IncrementFields, PutFields, TouchFields } from "./operations.js";
+import { OptionNames } from "../options/option-names.js";
+import { GET_NAMES, LISTING_NAMES, WRITE_NAMES, REQUEST_NAMES } from "../options/options.js";
+import type { DeleteOptions, GetOptions, RequestOptions } from "../options/options.js";
+
+export interface PutOptions extends RequestOptions, PutFields {}
+
+export const PUT_OPTIONS = new OptionNames<PutOptions>({ ...REQUEST_NAMES, ...PUT_NAMES });
+
+export interface IncrementOptions extends RequestOptions, IncrementFields {}
+
+export interface IncrementExistingOptions extends IncrementOptions {
+  /** Leaves a missing key missing. */
+  readonly onlyIfExists: boolean;
+}
+
+export const INCREMENT_OPTIONS = new OptionNames<Partial<IncrementExistingOptions>>({
+  ...REQUEST_NAMES,
+  ...INCREMENT_NAMES,
+  onlyIfExists: true,
+});
+
+export interface TouchOptions extends RequestOptions, TouchFields {}
+
+export const TOUCH_OPTIONS = new OptionNames<TouchOptions>({ ...REQUEST_NAMES, ttlSeconds: true });
+
+export const GET_OPTIONS = new OptionNames<GetOptions>(GET_NAMES, {
+  ignores: [...LISTING_NAMES, ...WRITE_NAMES, "limit"],
+  mayBeCallback: true,
+});
+
+export const DELETE_OPTIONS = new OptionNames<DeleteOptions>(
+  { ...REQUEST_NAMES, previous: true },
+  { ignores: [...LISTING_NAMES, ...WRITE_NAMES], mayBeCallback: true },
+);

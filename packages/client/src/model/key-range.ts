@@ -1,0 +1,172 @@
+import { RaftKvError, prefixRange, singleKey } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
+import { misspeltOption, nearestName } from "@raftkv/protocol/options";
+import { isBytes, toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
+import { RANGE_FIELDS } from "../options/option-names.js";
+import type { OptionNames } from "../options/option-names.js";
+import { warnOfOption, tolerateFields, refuseOption } from "../options/refusal.js";
+import { selectsPart, whyNotIgnored } from "../options/restricting-fields.js";
+
+/**
+ * A set of keys: either all keys that start with `prefix`, or the keys in [start, end) in byte order. Without `end`,
+ * the range has no upper bound. `{ prefix: "" }` matches every key. Beside a prefix, a `start` or `end` that begins
+ * with the prefix narrows it.
+ */
+export type Range<K extends Bytes = Bytes> =
+  | { readonly prefix: K }
+  | { readonly start: K; readonly end?: Bytes | null };
+
+export interface CheckedRange {
+  readonly range: KeyRange;
+  /** Whether the range was given as strings, in which case its keys are returned as strings. */
+  readonly asText: boolean;
+}
+
+/** Copies a range, because the caller may reuse its arrays after the call returns. */
+export function ownRange({ start, end }: KeyRange): KeyRange {
+  return { start: new Uint8Array(start), end: end === null ? null : new Uint8Array(end) };
+}
+
+export function toKeyRange(given: Bytes | Range): CheckedRange {
+  if (isBytes(given)) {
+    return { range: singleKey(toBytes("key", given)), asText: typeof given === "string" };
+  }
+  const fields = given as { prefix?: unknown; start?: unknown; end?: unknown } | null | undefined;
+  if (fields?.prefix !== undefined) {
+    const whole = prefixRange(toBytes("key", fields.prefix));
+    const start = isWithin(whole, fields.start) ? toBytes("key", fields.start) : whole.start;
+    const end = isWithin(whole, fields.end) ? toBytes("key", fields.end) : whole.end;
+    return { range: nonEmpty(start, end), asText: typeof fields.prefix === "string" };
+  }
+  if (fields?.start === undefined) {
+    throw new RaftKvError("INVALID_ARGUMENT", "a range is { prefix }, or { start, end }");
+  }
+  const start = toBytes("key", fields.start);
+  const end = fields.end === undefined || fields.end === null ? null : toBytes("key", fields.end);
+  return { range: nonEmpty(start, end), asText: typeof fields.start === "string" };
+}
+
+function nonEmpty(start: Uint8Array, end: Uint8Array | null): KeyRange {
+  if (end === null || Buffer.compare(start, end) < 0) return { start, end };
+  throw new RaftKvError("INVALID_ARGUMENT", "the range ends at or before its start");
+}
+
+function isWithin({ start, end }: KeyRange, bound: unknown): boolean {
+  if (!isBytes(bound)) return false;
+  const bytes = Buffer.from(bound);
+  return bytes.compare(start) >= 0 && (end === null || bytes.compare(end) < 0);
+}
+
+/** Returns the name of a bound that is given beside a prefix and cannot narrow it, or null. */
+function strayBound(range: Range): "start" | "end" | null {
+  const { prefix, start = null, end = null } = range as { prefix?: unknown; start?: unknown; end?: unknown };
+  if (!isBytes(prefix) || (start === null && end === null)) return null;
+  const whole = prefixRange(toBytes("key", prefix));
+  if (start !== null && !isWithin(whole, start)) return "start";
+  const isOwnEnd = isBytes(end) && whole.end !== null && Buffer.from(end).equals(whole.end);
+  return end === null || isOwnEnd || isWithin(whole, end) ? null : "end";
+}
+
+export function checkKeysAndOptions<Options extends object>(
+  call: string,
+  keys: Bytes | Range,
+  names: OptionNames<Options>,
+  options: Options,
+): void {
+  names.check(call, options, keys);
+  if (!hasFields(keys)) return;
+  const others: string[] = [];
+  for (const field in keys) {
+    const value: unknown = Reflect.get(keys, field);
+    if (!names.passes(field)) others.push(field);
+    else if (
+      names.names.includes(field) &&
+      value !== undefined &&
+      Reflect.get(Object(options), field) !== value
+    ) {
+      // An option inside the range has no effect, unless the same object is also passed as the options.
+      warnOfOption(
+        `a range has no field "${field}": it belongs in the options of ${call}(), after the range`,
+      );
+    }
+  }
+  checkFields(keys, others);
+}
+
+export function checkRangeFields(keys: Bytes | Range): void {
+  if (hasFields(keys)) checkFields(keys, Object.keys(keys));
+}
+
+/**
+ * Rejects whatever a deletion or a grant would have to ignore, and so reach more keys than the caller meant.
+ * @param verb what the call does to the keys, for the message.
+ */
+export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range, options: object): void {
+  if (!hasFields(keys)) return;
+  const stray = strayBound(keys);
+  if (stray !== null) {
+    const message = `${call}() was given a prefix and "${stray}" outside it: a bound is a whole key that begins with the prefix`;
+    throw new RaftKvError("INVALID_ARGUMENT", message);
+  }
+  const refuse = (name: string, advice = `it ${verb} all keys of the range`): void =>
+    refuseOption(`${call}() has no option "${name}": ${advice}`);
+  for (const name of Object.keys(keys)) {
+    if (RANGE_FIELDS.includes(name) || (Reflect.get(keys, name) ?? null) === null) continue;
+    const meant = misspeltOption(keys, name, ["start", "end"]);
+    const advice = meant === null ? whyNotIgnored(call, keys, name) : `did you mean "${meant}"?`;
+    if (advice !== null) refuse(name, advice);
+    else if (selectsPart(keys, name)) refuse(name);
+  }
+  // In a call like `delete(plan.keys, plan)`, the options are the caller's own object, so its fields are tolerated.
+  if (typeof options !== "object" || options === null || Object.values(options).includes(keys)) return;
+  for (const name of Object.keys(options)) {
+    if (!selectsPart(options, name)) continue;
+    if (!RANGE_FIELDS.includes(name)) refuse(name);
+    // The range may have been built from the options, as in `delete({ prefix: query.prefix }, query)`.
+    else if (Reflect.get(keys, name) !== Reflect.get(options, name) && !hasLongerPrefix(keys, options, name))
+      refuse(name, "give { prefix } in the place of the key, with start and end beside it");
+  }
+}
+
+/** A prefix in the options restricts nothing if the range's own prefix extends it. */
+function hasLongerPrefix(range: Range, options: object, name: string): boolean {
+  const [own, other]: unknown[] = [Reflect.get(range, name), Reflect.get(options, name)];
+  return name === "prefix" && isBytes(other) && isWithin(prefixRange(Buffer.from(other)), own);
+}
+
+function hasFields(keys: Bytes | Range): keys is Range {
+  return typeof keys === "object" && keys !== null && !isBytes(keys) && !Array.isArray(keys);
+}
+
+/**
+ * Checks the fields of a range other than `prefix`, `start` and `end`. Unrelated fields are tolerated, so that a route
+ * from the catalog can be passed as a range. A misspelled field is rejected: with `edn` for `end`, the range would have
+ * no upper bound.
+ */
+function checkFields(range: Range, fields: readonly string[]): void {
+  const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
+  if (strayBound(range) !== null)
+    warnOfOption("beside a prefix, start and end are ignored unless they begin with the prefix");
+  const isWhole = "prefix" in range || "end" in range;
+  const own: string[] = [];
+  for (const field of fields) {
+    if (RANGE_FIELDS.includes(field) || !has(field)) continue;
+    if (isWhole || misspeltOption(range, field, RANGE_FIELDS) === null) own.push(field);
+    else refuseOption(`a range has no field "${field}": ${adviceOnRange(field)}`);
+  }
+  tolerateFields("a range", own, adviceOnRange);
+}
+
+function adviceOnRange(field: string): string {
+  const nearest = nearestName(field, RANGE_FIELDS);
+  return nearest === null ? "it is { prefix }, or { start, end }" : `did you mean "${nearest}"?`;
+}
+
+/** Rejects a key where a range is expected, because `range("user/")` would match one key and not the prefix. */
+export function refuseSingleKey(call: string, keys: Bytes | Range): void {
+  if (!isBytes(keys)) return;
+  const prefix = typeof keys === "string" ? `{ prefix: ${JSON.stringify(keys.slice(0, 60))} }` : "{ prefix }";
+  const message = `${call}() takes a range, not a key: did you mean ${prefix}? get() reads one key`;
+  refuseOption(message);
+}

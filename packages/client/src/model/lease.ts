@@ -1,0 +1,200 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import { RENEWALS, Renewals } from "../base/renewals.js";
+import { callListener } from "../base/listener.js";
+import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
+import type { NamesOf } from "../options/option-names.js";
+import { HOLDER_OPTIONS, REQUEST_NAMES } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+
+/** An option shared by leases, locks and elections. */
+export interface MarginOption {
+  /**
+   * If renewal keeps failing, the lease counts as lost while this percentage of its TTL is still left. The holder then
+   * has time to stop before another holder starts. From 1 to 50; defaults to 10.
+   */
+  readonly marginPercent?: number | undefined;
+}
+
+export interface AttachOptions extends RequestOptions, MarginOption {
+  /** Called once if the lease is lost. It is not called after `revoke` or when the client is closed. */
+  readonly onLost?: (reason: RaftKvError) => void;
+}
+
+export interface LeaseOptions extends AttachOptions {
+  /** How long the cluster keeps the lease after the last keep-alive. */
+  readonly ttlSeconds: number;
+}
+
+const ATTACH_NAMES: NamesOf<AttachOptions> = { ...REQUEST_NAMES, marginPercent: true, onLost: true };
+
+export const LEASE_OPTIONS = new OptionNames<LeaseOptions>({ ...ATTACH_NAMES, ttlSeconds: true });
+
+export const ATTACH_OPTIONS = new OptionNames<AttachOptions>(ATTACH_NAMES, {
+  ignores: ["ttlSeconds"],
+  mayBeCallback: true,
+});
+
+/** What a lease needs from the client that renews it. */
+interface Keeper {
+  renew(lease: Lease): void;
+  keepUp(): void;
+  revoke(lease: number, options: RequestOptions): Promise<void>;
+  forget(lease: Lease): void;
+}
+
+export interface Granted {
+  readonly lease: number;
+  readonly ttlMs: number;
+  /** The value of `performance.now()` when the request was sent. */
+  readonly sentAt: number;
+  readonly marginPercent?: number;
+}
+
+const MARGIN_PERCENT = 10;
+/** A renewal is sent after a third of the TTL. A larger margin would leave too little time for its reply. */
+const MARGIN_PERCENT_MAX = 50;
+
+export function toMarginPercent(value: number | undefined): number {
+  if (value === undefined) return MARGIN_PERCENT;
+  if (Number.isFinite(value) && value >= 1 && value <= MARGIN_PERCENT_MAX) return value;
+  const message = `marginPercent is ${String(value)}: allowed is from 1 to ${MARGIN_PERCENT_MAX}`;
+  throw new RaftKvError("INVALID_ARGUMENT", message);
+}
+
+/**
+ * A lease, whose keys are deleted when it ends. The client renews the lease until it is revoked or the client closes.
+ * The lease is lost for good if a renewal does not succeed in time, or if the cluster no longer knows the lease.
+ */
+export class Lease {
+  readonly id: number;
+  readonly ttlMs: number;
+  /** @internal */
+  readonly [RENEWALS]: Renewals;
+  /** The lease counts as lost this long before it expires. */
+  readonly #marginMs: number;
+  readonly #keeper: Keeper;
+  readonly #onLost: ((reason: RaftKvError) => void) | null;
+  readonly #lost = new AbortController();
+  /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
+  #untilMs: number;
+  #isKept = true;
+  #keepTimer: Timer | null = null;
+  #lossTimer: Timer | null = null;
+
+  /** Use `client.lease`. */
+  constructor(keeper: Keeper, granted: Granted, onLost: ((reason: RaftKvError) => void) | null) {
+    this.id = granted.lease;
+    this.ttlMs = granted.ttlMs;
+    this.#marginMs = (granted.ttlMs * toMarginPercent(granted.marginPercent)) / 100;
+    this[RENEWALS] = new Renewals(granted.ttlMs, () => keeper.keepUp());
+    this.#keeper = keeper;
+    this.#onLost = onLost;
+    this.#untilMs = granted.sentAt + granted.ttlMs;
+    this.#rearm(0);
+  }
+
+  /** Aborts with a RaftKvError when the lease is lost. The code is CLOSED if the client was closed. */
+  get signal(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** The time for which the cluster is guaranteed to keep the lease without another renewal. */
+  get remainingMs(): number {
+    return this.#isKept ? Math.max(0, this.#untilMs - performance.now()) : 0;
+  }
+
+  /** Revokes the lease and deletes its keys. */
+  async revoke(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    HOLDER_OPTIONS.check("revoke", options);
+    this.stop();
+    await this.#keeper.revoke(this.id, options);
+  }
+
+  /** Revokes the lease. If that fails, the lease expires after its TTL. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.revoke().catch(() => {});
+  }
+
+  /** Stops renewing the lease, so that it expires after its TTL. Nothing is sent to the cluster. */
+  stop(): void {
+    this.#isKept = false;
+    this.#clear();
+    this.#keeper.forget(this);
+  }
+
+  /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
+  renewed(sentAt: number, ttlMs: number): void {
+    this[RENEWALS].ended(true);
+    if (!this.#isKept) return;
+    this.#untilMs = Math.max(this.#untilMs, sentAt + ttlMs);
+    this.#rearm(0);
+  }
+
+  /** @internal Schedules a retry after a failed renewal. */
+  notRenewed(): void {
+    this[RENEWALS].ended(false);
+    // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
+    if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
+  }
+
+  /** @internal */
+  lose(reason: RaftKvError): void {
+    if (!this.#isKept) return;
+    this.stop();
+    this.#lost.abort(reason);
+    // Closing the client is deliberate, so `onLost` is not called.
+    if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
+  }
+
+  get #untilLostMs(): number {
+    return this.#untilMs - this.#marginMs - performance.now();
+  }
+
+  /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
+  #rearm(pauseMs: number): void {
+    this.#clear();
+    this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
+    const renewals = this[RENEWALS];
+    if (renewals.isUnanswered) return;
+    const nowMs = performance.now();
+    renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#untilMs - (this.ttlMs * 2) / 3);
+    this.#keepTimer = timer(renewals.dueAtMs - nowMs, () => {
+      // The renewal may have been sent ahead of this timer.
+      if (!renewals.isUnanswered) this.#keeper.renew(this);
+    });
+  }
+
+  #expire(hasReadReplies: boolean): void {
+    if (!this.#isKept) return;
+    if (this.#untilLostMs > 0) {
+      // The lease was renewed meanwhile, or the timer fired early, as it does when the delay exceeds TIMER_MS_MAX.
+      clearTimeout(this.#lossTimer);
+      this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
+      return;
+    }
+    const [renewals, untilMs] = [this[RENEWALS], this.#untilMs];
+    renewals.lateMs = Math.max(renewals.lateMs, -this.#untilLostMs);
+    // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
+    // If one was, the program may have blocked again since, and the reply to a later renewal gets the same chance.
+    if (!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs))
+      return void setImmediate(() => this.#expire(this.#untilMs === untilMs));
+    const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
+    this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id }));
+  }
+
+  #clear(): void {
+    if (this.#keepTimer !== null) clearTimeout(this.#keepTimer);
+    if (this.#lossTimer !== null) clearTimeout(this.#lossTimer);
+    this.#keepTimer = null;
+    this.#lossTimer = null;
+  }
+}
+
+/** The longest delay that `setTimeout` supports. With a longer delay, the timer would fire at once (J). */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+function timer(ms: number, onFire: () => void): Timer {
+  return setTimeout(onFire, Math.min(Math.max(1, Math.ceil(ms)), TIMER_MS_MAX));
+}

@@ -1,0 +1,158 @@
+import { CHUNK_KEY_BYTES, RaftKvError, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
+import type { StreamRecordBytes } from "@raftkv/protocol";
+import { isBytes, toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
+import { asBuffer, textOrBase64 } from "../base/key-value-forms.js";
+import { OptionNames } from "../options/option-names.js";
+import { toCount } from "../options/options.js";
+
+export type RecordHeaders = Readonly<Record<string, string>>;
+
+/** A record to append. */
+export interface NewRecord {
+  readonly body: Bytes;
+  readonly headers?: RecordHeaders;
+  /** An explicit timestamp. It is clamped between the previous record's timestamp and the cluster's time. */
+  readonly timestampMs?: number;
+}
+
+/** A record as printed by `stream read --json`. If the body is not UTF-8, `body` is null and `bodyBase64` is set. */
+export interface StreamRecordJson {
+  readonly seq: number;
+  readonly timestampMs: number;
+  readonly headers: RecordHeaders;
+  readonly body: string | null;
+  readonly bodyBase64: string | null;
+}
+
+/** A record that was read from a stream. Do not modify it: readers that follow the same stream get the same object. */
+export class StreamRecord {
+  readonly seq: number;
+  readonly timestampMs: number;
+  readonly headers: RecordHeaders;
+  /** The body. It shares its buffer with the other records of the same append. */
+  readonly body: Uint8Array;
+
+  constructor(seq: number, timestampMs: number, headers: RecordHeaders, body: Uint8Array) {
+    this.seq = seq;
+    this.timestampMs = timestampMs;
+    this.headers = headers;
+    this.body = body;
+  }
+
+  /** Decodes the body as UTF-8. Invalid bytes become U+FFFD. */
+  text(): string {
+    return textOf(this.body);
+  }
+
+  toJSON(): StreamRecordJson {
+    const [body, bodyBase64] = textOrBase64(this.body);
+    return { seq: this.seq, timestampMs: this.timestampMs, headers: this.headers, body, bodyBase64 };
+  }
+}
+
+/** Encoded records that share a timestamp and are stored as one chunk. */
+export interface Part {
+  readonly bytes: Uint8Array;
+  readonly count: number;
+  /** The largest number of headers in any one record. */
+  readonly headers: number;
+  readonly timestampMs: number | null;
+}
+
+const NO_HEADERS: RecordHeaders = Object.freeze({});
+const NO_PAIRS: StreamRecordBytes["headers"] = [];
+/** `seq` is ignored so that a record that was read can be appended to another stream unchanged. */
+const RECORD_FIELDS = new OptionNames<NewRecord>(
+  { body: true, headers: true, timestampMs: true },
+  { ignores: ["seq"] },
+);
+
+/** Validates and encodes records. A new part starts wherever the explicit timestamp changes, which is rare. */
+export function toParts(records: readonly NewRecord[]): [Part, ...Part[]] {
+  if (!Array.isArray(records) || records.length === 0)
+    throw invalid("an append takes an array of at least one record, as in [{ body }]");
+  const parts: Part[] = [];
+  let run: StreamRecordBytes[] = [];
+  let headers = 0;
+  let timestampMs: number | null = null;
+  for (const record of records as readonly NewRecord[]) {
+    const checked = toRecordBytes(record);
+    const own = record.timestampMs === undefined ? null : toCount("timestampMs", record.timestampMs, 0);
+    if (own !== timestampMs && run.length > 0) {
+      parts.push({ bytes: encodeRecords(run), count: run.length, headers, timestampMs });
+      run = [];
+      headers = 0;
+    }
+    timestampMs = own;
+    headers = Math.max(headers, checked.headers.length);
+    run.push(checked);
+  }
+  parts.push({ bytes: encodeRecords(run), count: run.length, headers, timestampMs });
+  return parts as [Part, ...Part[]];
+}
+
+function toRecordBytes(record: NewRecord): StreamRecordBytes {
+  if (typeof record !== "object" || record === null || isBytes(record))
+    throw invalid("a record is an object, as in { body }");
+  RECORD_FIELDS.check("append", record);
+  const { body, headers } = record;
+  return { body: toBytes("body", body), headers: headers === undefined ? NO_PAIRS : toPairs(headers) };
+}
+
+function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
+  // A Map or an array is rejected, because `Object.entries` would not find its headers.
+  if (typeof headers !== "object" || headers === null || Symbol.iterator in headers)
+    throw invalid('headers are an object of strings, as in { type: "paid" }');
+  return Object.entries(headers).map(([name, value]) => {
+    if (typeof value !== "string")
+      throw invalid(`the header "${name}" is ${typeof value}: a string is wanted`);
+    return [toBytes("header", name), toBytes("header", value)];
+  });
+}
+
+/** Decodes the chunk that starts at sequence number `seq`. @throws {ProtocolError} if the value is not a chunk. */
+export function recordsOf(seq: number, value: Uint8Array): StreamRecord[] {
+  const { records, timestampMs } = decodeChunk(value);
+  return records.map(
+    ({ body, headers }, at) => new StreamRecord(seq + at, timestampMs, headersOf(headers), body),
+  );
+}
+
+function headersOf(pairs: StreamRecordBytes["headers"]): RecordHeaders {
+  if (pairs.length === 0) return NO_HEADERS;
+  return Object.fromEntries(pairs.map(([name, value]) => [textOf(name), textOf(value)]));
+}
+
+/** Returns the stream name if the key has the form of a chunk key, and null otherwise. */
+export function streamOfKey(key: Bytes): Uint8Array | null {
+  return parseChunkKey(toBytes("key", key))?.name ?? null;
+}
+
+/** Returns whether a key ends like a chunk's. The stream's name may be empty, because a namespace may have cut it off. */
+export function isChunkKey(key: Bytes): boolean {
+  const at = key.length - CHUNK_KEY_BYTES;
+  if (at < 0 || (typeof key === "string" ? key.indexOf("\0") : key.indexOf(0)) !== at) return false;
+  const digits = key.slice(at + 1);
+  return /^\d+$/.test(typeof digits === "string" ? digits : String.fromCharCode(...digits));
+}
+
+/** Decodes the records in an entry from a range or watch. Returns null if the entry is not a stream chunk. */
+export function recordsOfKey(kv: { readonly key: Bytes; readonly value: Uint8Array }): StreamRecord[] | null {
+  const parsed = parseChunkKey(toBytes("key", kv.key));
+  if (parsed === null) return null;
+  try {
+    return recordsOf(parsed.seq, kv.value);
+  } catch {
+    // A key that was written before streams existed may have this form by chance.
+    return null;
+  }
+}
+
+function textOf(bytes: Uint8Array): string {
+  return asBuffer(bytes).toString("utf8");
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}

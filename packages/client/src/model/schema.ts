@@ -1,0 +1,102 @@
+// Converts between JSON text and values that a schema has checked.
+import { RaftKvError } from "@raftkv/protocol";
+import { asBuffer } from "../base/key-value-forms.js";
+import { warnOfLosses } from "./json-losses.js";
+
+interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+type SchemaResult<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+/** A synchronous validator that follows version 1 of Standard Schema, as those of Zod, Valibot and ArkType do. */
+export interface Schema<Input = unknown, Output = Input> {
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+const ISSUES_SHOWN = 3;
+/** The decoder drops a leading byte order mark, which a value has if it came from a file that Windows saved. */
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+/** Checks the option `schema`, and returns null if it is absent. @throws {RaftKvError} INVALID_ARGUMENT. */
+export function toSchema<Input, Output>(
+  given: Schema<Input, Output> | null | undefined,
+): Schema<Input, Output> | null {
+  if (given === undefined || given === null) return null;
+  if (typeof (given as Partial<Schema>)["~standard"]?.validate === "function") return given;
+  throw new RaftKvError(
+    "INVALID_ARGUMENT",
+    "schema must be a Standard Schema, such as one of Zod 3.24 or later",
+  );
+}
+
+/**
+ * Returns the JSON text of a value. The schema checks the value as a reader will parse it, so that a value which JSON
+ * changes, such as a Date or NaN, cannot be stored and then fail every read.
+ * @throws {RaftKvError} INVALID_VALUE.
+ */
+export function encodeJson(value: unknown, schema: Schema<unknown, unknown> | null): string {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value) as string | undefined;
+    if (text?.includes("{}") === true) JSON.stringify(value, refuseEmptied);
+  } catch (cause) {
+    throw new RaftKvError("INVALID_VALUE", `the value has no JSON form: ${(cause as Error).message}`, {
+      cause,
+    });
+  }
+  if (text === undefined)
+    throw new RaftKvError("INVALID_VALUE", `a value of type ${typeof value} has no JSON form`);
+  if (schema !== null) validate(JSON.parse(text), schema, "the value");
+  warnOfLosses(value);
+  return text;
+}
+
+/** JSON turns these objects into `{}`, which would silently lose their contents. */
+function refuseEmptied(_key: string, value: unknown): unknown {
+  const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (kind === "Promise") throw new Error("it contains a Promise, so an await may be missing");
+  if (kind === "Map" || kind === "Set") throw new Error(`it contains a ${kind}`);
+  return value;
+}
+
+/** @param subject names the value in an error's message. @throws {RaftKvError} INVALID_VALUE. */
+export function decodeJson<Output>(
+  bytes: Uint8Array,
+  schema: Schema<unknown, Output> | null,
+  subject = "the value",
+): Output {
+  let value: unknown;
+  try {
+    value = JSON.parse(UTF8.decode(asBuffer(bytes)));
+  } catch {
+    // The parser's message quotes the value, which may be a secret, so it is not passed on.
+    throw new RaftKvError("INVALID_VALUE", `${subject} is not JSON in UTF-8`);
+  }
+  return schema === null ? (value as Output) : validate(value, schema, subject);
+}
+
+function validate<Output>(value: unknown, schema: Schema<unknown, Output>, subject: string): Output {
+  const result = schema["~standard"].validate(value);
+  if ("then" in result) {
+    result.then(undefined, () => {});
+    throw new RaftKvError("INVALID_ARGUMENT", "the schema must validate synchronously");
+  }
+  if (!result.issues) return result.value;
+  const shown = result.issues.slice(0, ISSUES_SHOWN).map(describeIssue).join("; ");
+  throw new RaftKvError("INVALID_VALUE", `${subject} does not match the schema: ${shown}`, {
+    cause: result.issues,
+  });
+}
+
+function describeIssue({ message, path = [] }: SchemaIssue): string {
+  const names = Array.from(path, (part) => String(typeof part === "object" ? part.key : part));
+  return names.length === 0 ? message : `${names.join(".")}: ${message}`;
+}

@@ -1,0 +1,134 @@
+import { FENCE_BYTES_MAX, RaftKvError, STREAM_NAME_BYTES_MAX } from "@raftkv/protocol";
+import type { StreamChange, StreamSettings } from "@raftkv/protocol";
+import { toBytes } from "../base/bytes.js";
+import type { Bytes } from "../base/bytes.js";
+import { OptionNames } from "../options/option-names.js";
+import type { NamesOf } from "../options/option-names.js";
+import { REQUEST_NAMES, toCount } from "../options/options.js";
+import type { GetOptions, RequestOptions } from "../options/options.js";
+
+/** Conditions for an append. If one is not met, the append fails with APPEND_CONDITION. */
+export interface AppendConditions {
+  /** The sequence number that the first record must get. */
+  readonly matchSeq?: number;
+  /** The fencing token, which must match the stream's fence if one is set. */
+  readonly fence?: string;
+}
+
+export interface StreamAppendOptions extends RequestOptions, AppendConditions {}
+
+/** The settings of a stream. An omitted setting is left unchanged, and 0 removes a limit. */
+export interface StreamCreateOptions extends RequestOptions {
+  /** Trims records that are older than this. */
+  readonly keepMs?: number;
+  /** Trims the oldest appends to keep the stream within this size. A string may have a unit, as in "1GiB". */
+  readonly keepBytes?: number | string;
+  readonly keepRecords?: number;
+  /** Deletes the stream once it has been empty this long. A later append recreates it without settings or fence. */
+  readonly deleteEmptyMs?: number;
+  /** While a fence is set, also rejects appends that carry no token. */
+  readonly requireFence?: boolean;
+  /** The sequence number of a new stream's first record. Defaults to 0. */
+  readonly startSeq?: number;
+  /** If the stream exists, "update" (the default) changes its settings, and "refuse" fails with STREAM_EXISTS. */
+  readonly ifExists?: "update" | "refuse";
+}
+
+export interface StreamInfoOptions extends RequestOptions, Pick<GetOptions, "consistency"> {}
+
+export interface StreamListOptions extends StreamInfoOptions {
+  /** The maximum number of streams to list. By default there is no limit. */
+  readonly limit?: number;
+  /** The maximum number of streams per request. */
+  readonly pageSize?: number;
+  /** Lists only the names that sort after this one. */
+  readonly after?: Bytes;
+}
+
+export const CONDITION_NAMES: NamesOf<AppendConditions> = { matchSeq: true, fence: true };
+export const INFO_NAMES: NamesOf<StreamInfoOptions> = { ...REQUEST_NAMES, consistency: true };
+
+export const CONDITIONS = new OptionNames<AppendConditions>(CONDITION_NAMES);
+export const APPEND_OPTIONS = new OptionNames<StreamAppendOptions>({ ...REQUEST_NAMES, ...CONDITION_NAMES });
+export const INFO_OPTIONS = new OptionNames<StreamInfoOptions>(INFO_NAMES);
+export const LIST_OPTIONS = new OptionNames<StreamListOptions>({
+  ...INFO_NAMES,
+  limit: true,
+  pageSize: true,
+  after: true,
+});
+const CREATE_OPTIONS = new OptionNames<StreamCreateOptions>({
+  ...REQUEST_NAMES,
+  keepMs: true,
+  keepBytes: true,
+  keepRecords: true,
+  deleteEmptyMs: true,
+  requireFence: true,
+  startSeq: true,
+  ifExists: true,
+});
+
+export const NO_FENCE: Uint8Array = new Uint8Array(0);
+
+/** Returns a copy, because the Stream object retains the name. @throws {RaftKvError} INVALID_ARGUMENT, TOO_LARGE. */
+export function toStreamName(given: Bytes): Uint8Array {
+  const name = toBytes("stream's name", given);
+  if (name.length === 0 || name.includes(0))
+    throw invalid("a stream's name must not be empty or contain a zero byte");
+  return Buffer.from(short("the stream's name", name, STREAM_NAME_BYTES_MAX));
+}
+
+/** Rejects an empty token, which would count as no token and bypass the fence. */
+export function toFence(token: string | undefined): Uint8Array {
+  if (token === undefined) return NO_FENCE;
+  if (typeof token !== "string" || token === "")
+    throw invalid(
+      `the fence is ${token === "" ? "empty" : typeof token}: a text is wanted, as String(lock.token)`,
+    );
+  return short("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
+}
+
+export function toMatchSeq(matchSeq: number | undefined): number | null {
+  return matchSeq === undefined ? null : toCount("matchSeq", matchSeq, 0);
+}
+
+export function toSwitch(name: string, value: boolean | undefined, otherwise: boolean): boolean {
+  if (value === undefined) return otherwise;
+  if (typeof value === "boolean") return value;
+  throw invalid(`${name} is ${JSON.stringify(value)}: true or false is wanted`);
+}
+
+export function toCreation(options: StreamCreateOptions): StreamChange {
+  CREATE_OPTIONS.check("create", options);
+  const { ifExists = "update", keepBytes, requireFence } = options;
+  if (ifExists !== "update" && ifExists !== "refuse")
+    throw invalid(`ifExists is ${JSON.stringify(ifExists)}: "update" and "refuse" are allowed`);
+  const settings: { -readonly [Name in keyof StreamSettings]?: StreamSettings[Name] } = {};
+  for (const name of ["keepMs", "keepRecords", "deleteEmptyMs"] as const)
+    if (options[name] !== undefined) settings[name] = toCount(name, options[name], 0);
+  if (keepBytes !== undefined) settings.keepBytes = toByteCount(keepBytes);
+  if (requireFence !== undefined) settings.requireFence = toSwitch("requireFence", requireFence, false);
+  return { kind: "create", settings, ifExists, startSeq: toCount("startSeq", options.startSeq, 0) };
+}
+
+/** Parses "1GiB" as 2^30 and "1GB" as 10^9. A bare "1G" is ambiguous and is rejected. */
+function toByteCount(given: number | string): number {
+  if (typeof given !== "string") return toCount("keepBytes", given, 0);
+  const [, digits, scale = "", binary] =
+    /^(\d+(?:\.\d+)?) ?(?:(?:([kmgt])(i)?)?b)?$/.exec(given.trim().toLowerCase()) ?? [];
+  const power = scale === "" ? 0 : "kmgt".indexOf(scale) + 1;
+  const bytes = Math.ceil(Number(digits) * (binary === undefined ? 1000 : 1024) ** power);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw invalid(`keepBytes is "${given}": a number of bytes is wanted, as in 1000, 500MB or 1GiB`);
+}
+
+function short(what: string, bytes: Uint8Array, limit: number): Uint8Array {
+  if (bytes.length <= limit) return bytes;
+  throw new RaftKvError("TOO_LARGE", `${what} has ${bytes.length} bytes, the cluster takes ${limit}`, {
+    limit,
+  });
+}
+
+function invalid(message: string): RaftKvError {
+  return new RaftKvError("INVALID_ARGUMENT", message);
+}

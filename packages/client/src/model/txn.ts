@@ -1,0 +1,112 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { Compare, NestedTxn } from "@raftkv/protocol";
+import type { Bytes } from "../base/bytes.js";
+import { checkOperation } from "./operations.js";
+import type { Operation, OperationResult, Transaction } from "./operations.js";
+import { NO_OPTIONS } from "../options/option-names.js";
+import { REQUEST_OPTIONS } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+
+/** The result of a committed transaction. */
+export interface TxnResult<K extends Bytes = Bytes> {
+  /** The store revision after the transaction. */
+  readonly revision: number;
+  /** True if all compares held and the `then` branch ran, and false if the `else` branch ran. */
+  readonly succeeded: boolean;
+  /** One result for each operation of that branch, in order. */
+  readonly results: readonly OperationResult<K>[];
+}
+
+type Commit = (transaction: Transaction, options: RequestOptions) => Promise<unknown>;
+
+/** An immutable transaction builder, whose methods return a new builder. `K` is the type of its keys. */
+export class Txn<K extends Bytes = Bytes> {
+  readonly #commit: Commit | null;
+  readonly #compares: readonly Compare[];
+  readonly #then: readonly Operation[];
+  readonly #else: readonly Operation[];
+
+  /** Use `client.txn`, or `txn` for a nested transaction. */
+  constructor(
+    commit: Commit | null,
+    compares: readonly Compare[] = [],
+    then: readonly Operation[] = [],
+    otherwise: readonly Operation[] = [],
+  ) {
+    this.#commit = commit;
+    this.#compares = compares;
+    this.#then = then;
+    this.#else = otherwise;
+  }
+
+  /** Adds compares, all of which must hold. */
+  if(...compares: readonly Compare[]): Txn<K> {
+    for (const one of compares) {
+      if ((one as Compare | undefined)?.range === undefined)
+        throw new RaftKvError(
+          "INVALID_ARGUMENT",
+          "if() takes conditions such as compare(key).version.equals(0)",
+        );
+    }
+    return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);
+  }
+
+  /** Adds operations that run if all compares hold. */
+  then(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
+    refuseAwait(operations);
+    const then = [...this.#then, ...operations.map(toOperation)];
+    return new Txn<K>(this.#commit, this.#compares, then, this.#else);
+  }
+
+  /** Adds operations that run if any compare fails. */
+  else(...operations: readonly (Operation<K> | Txn<K>)[]): Txn<K> {
+    const otherwise = [...this.#else, ...operations.map(toOperation)];
+    return new Txn<K>(this.#commit, this.#compares, this.#then, otherwise);
+  }
+
+  /**
+   * Runs the transaction atomically, at one revision. It fails like `put`. Putting a key twice, or both putting and
+   * deleting it, is an INVALID_ARGUMENT.
+   */
+  commit(options: RequestOptions = NO_OPTIONS): Promise<TxnResult<K>> {
+    try {
+      REQUEST_OPTIONS.check("commit", options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    if (this.#commit !== null) return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
+    const message = "txn() creates a nested transaction, which cannot be committed: use client.txn()";
+    return Promise.reject(new RaftKvError("INVALID_ARGUMENT", message));
+  }
+
+  build(): Transaction {
+    const ops = (operations: readonly Operation[]) => operations.map(({ op }) => op);
+    const txn = { compares: this.#compares, then: ops(this.#then), else: ops(this.#else) };
+    return { txn, then: this.#then, else: this.#else };
+  }
+}
+
+/** Starts a nested transaction, to be passed to `then` or `else`. */
+export function txn<K extends Bytes = Bytes>(): Txn<K> {
+  return new Txn<K>(null);
+}
+
+/** Rejects `await txn` without `commit()`. `await` passes two callbacks to `then`, and would otherwise hang. */
+function refuseAwait(given: readonly unknown[]): void {
+  const [, reject] = given;
+  if (typeof reject !== "function") return;
+  const message = "a transaction was awaited without commit(): await its commit() instead";
+  (reject as (error: unknown) => void)(new RaftKvError("INVALID_ARGUMENT", message));
+}
+
+/** Uses duck typing, because a transaction may come from another copy of this library. */
+function isTxn(given: Operation | Txn): given is Txn {
+  return typeof (given as Partial<Txn> | null | undefined)?.build === "function";
+}
+
+export function toOperation(given: Operation | Txn): Operation {
+  if (!isTxn(given)) return checkOperation(given);
+  const nested = given.build();
+  const op: NestedTxn = { kind: "txn", ...nested.txn };
+  return { op, asText: false, nested };
+}

@@ -1,0 +1,75 @@
+import { chunkRange } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import { whenAborted } from "../base/when-aborted.js";
+import type { Transaction, WatchEvent } from "../watch/event-batch.js";
+import { WatchFeed } from "../watch/watch-feed.js";
+import type { ItemConsumer } from "../watch/watch-iterator.js";
+import { closedError } from "../requests/outcome.js";
+import type { ChunkSource } from "./chunk-source.js";
+
+/** Watches a stream's chunks. It returns all queued events at once, so that many records cost one promise. */
+export class ChunkWatch implements ItemConsumer<WatchEvent> {
+  readonly #source: ChunkSource;
+  readonly #feed: WatchFeed;
+  readonly #forgetSignal: () => void;
+  #taken: Transaction | null = null;
+  #ending: { readonly error: unknown } | null = null;
+  #wake: (() => void) | null = null;
+
+  constructor(source: ChunkSource, fromRevision: number) {
+    const { context, name, plan, signal } = source;
+    const { namespace, watches } = context;
+    const range = namespace === null ? chunkRange(name) : namespace.range(chunkRange(name));
+    const naming = { asText: false, prefixBytes: namespace?.prefix.length ?? 0 };
+    signal.throwIfAborted();
+    this.#source = source;
+    this.#feed = new WatchFeed(
+      { range, wantPrevious: false, noPut: false, noDelete: false },
+      { naming, fromRevision, queuedBytesMax: plan.queuedBytesMax },
+    );
+    this.#forgetSignal = whenAborted(signal, () => watches.end(this.#feed, signal.reason));
+    watches.add(this.#feed, { outages: plan.outages, registered: () => {}, ended: () => {} });
+    this.#feed.take(this);
+  }
+
+  /** Waits for events, or resolves with an empty array after `idleMs`. Throws COMPACTED, CLOSED or the abort reason. */
+  async next(idleMs: number | null): Promise<readonly Transaction[]> {
+    if (this.#taken === null && this.#ending === null) await this.#arrival(idleMs);
+    const first = this.#taken;
+    if (first === null && this.#ending !== null) throw this.#ending.error;
+    if (first === null) return [];
+    const all = [first, ...this.#feed.takeWaiting()];
+    this.#taken = null;
+    this.#feed.take(this);
+    this.#source.context.watches.consumed(this.#feed);
+    return all;
+  }
+
+  close(): void {
+    this.#forgetSignal();
+    this.#source.context.watches.end(this.#feed, null);
+  }
+
+  took(events: Transaction | null): void {
+    if (events === null) this.#ending = { error: closedError() };
+    else this.#taken = events;
+    this.#wake?.();
+  }
+
+  failed(error: unknown): void {
+    this.#ending = { error };
+    this.#wake?.();
+  }
+
+  #arrival(idleMs: number | null): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        if (timer !== null) clearTimeout(timer);
+        this.#wake = null;
+        resolve();
+      };
+      const timer = idleMs === null ? null : setTimeout(wake, idleMs);
+      this.#wake = wake;
+    });
+  }
+}

@@ -1,0 +1,161 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { LeaseGrantReply, LeaseKeepAliveReply, Limits } from "@raftkv/protocol";
+import { performance, setTimeout } from "@raftkv/protocol/timers";
+import { leaseGrantCall, leaseKeepAliveCall, leaseRevokeCall } from "../calls/rare-calls.js";
+import type { Dispatcher } from "./dispatcher.js";
+import { Lease, toMarginPercent } from "../model/lease.js";
+import type { AttachOptions, Granted, LeaseOptions } from "../model/lease.js";
+import { RENEWALS } from "../base/renewals.js";
+import { toCallback, toMilliseconds, toSignal, toTtlMs } from "../options/options.js";
+import type { RequestOptions } from "../options/options.js";
+import { noteLeaseOptions } from "../options/shared-ttl.js";
+import { closedError, unknownOutcome } from "./outcome.js";
+
+/**
+ * The maximum number of leases in one keep-alive. It is below the cluster's default limit on operations per request.
+ */
+const LEASES_IN_REQUEST_MAX = 512;
+
+/** Leases that become due within this window are renewed together. */
+const COLLECT_MS = 10;
+
+/** Grants leases and keeps them alive. Leases that are due at the same time share one keep-alive request. */
+export class LeaseKeeper {
+  readonly #dispatcher: Dispatcher;
+  readonly #timeoutMs: number;
+  readonly #limits: () => Limits | null;
+  readonly #leases = new Set<Lease>();
+  readonly #due = new Set<Lease>();
+  #nextLookMs = 0;
+  #closed = false;
+
+  /** @param limits returns the cluster's limits, or null until a node has reported them. */
+  constructor(dispatcher: Dispatcher, timeoutMs: number, limits: () => Limits | null) {
+    this.#dispatcher = dispatcher;
+    this.#timeoutMs = timeoutMs;
+    this.#limits = limits;
+  }
+
+  async grant(options: LeaseOptions): Promise<Lease> {
+    const ttlMs = toTtlMs((options as LeaseOptions | undefined)?.ttlSeconds ?? Number.NaN);
+    noteLeaseOptions(options);
+    toCallback("onLost", options.onLost);
+    const marginPercent = toMarginPercent(options.marginPercent);
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
+    const sentAt = performance.now();
+    const signal = toSignal(options.signal);
+    const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
+    signal?.throwIfAborted();
+    const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
+    const tookMs = performance.now() - sentAt;
+    const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
+    if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
+    // The grant was so slow, perhaps because of an election, that the lease will soon count as lost. `attach` renews
+    // the lease before returning it.
+    const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
+    return this.attach(granted.lease, { ...options, timeoutMs: leftMs });
+  }
+
+  async attach(lease: number, options: AttachOptions): Promise<Lease> {
+    toCallback("onLost", options.onLost);
+    const marginPercent = toMarginPercent(options.marginPercent);
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
+    const sentAt = performance.now();
+    const call = leaseKeepAliveCall([lease]);
+    const reply = (await this.#dispatcher.submit(
+      call,
+      timeoutMs,
+      toSignal(options.signal),
+    )) as LeaseKeepAliveReply;
+    const [ttlMs = 0] = reply.ttlsMs;
+    if (ttlMs > 0) return this.#keep({ lease, ttlMs, sentAt, marginPercent }, options.onLost);
+    throw new RaftKvError("LEASE_NOT_FOUND", `there is no lease ${lease}`, { lease });
+  }
+
+  async revoke(lease: number, options: RequestOptions): Promise<void> {
+    const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
+    await this.#dispatcher.submit(leaseRevokeCall(lease), timeoutMs, toSignal(options.signal));
+  }
+
+  forget(lease: Lease): void {
+    this.#leases.delete(lease);
+    if (this.#leases.size === 0) this.#dispatcher.resumptions.keepUp = null;
+  }
+
+  renew(lease: Lease): void {
+    this.#due.add(lease);
+    // A late timer shows that the program blocks the event loop, and it may do so again before another timer fires.
+    if (performance.now() > lease[RENEWALS].dueAtMs + COLLECT_MS) this.#renewOverdue();
+    else if (this.#due.size === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
+  }
+
+  /** Sends the renewals that are due, without waiting for their timers. It is cheap enough to call for every job. */
+  keepUp(): void {
+    if (performance.now() >= this.#nextLookMs) this.#renewOverdue();
+  }
+
+  /** Stops renewing. The leases remain in the cluster until they expire. */
+  close(): void {
+    this.#closed = true;
+    this.loseAll(closedError());
+  }
+
+  /** Reports every lease as lost now, so that holders do not have to wait for the TTL to find out. */
+  loseAll(reason: RaftKvError): void {
+    for (const lease of this.#leases) lease.lose(reason);
+  }
+
+  #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
+    // The client was closed after the reply arrived. The lease will expire by itself.
+    if (this.#closed) throw unknownOutcome("the client was closed", closedError());
+    const lease = new Lease(this, granted, onLost ?? null);
+    this.#leases.add(lease);
+    this.#dispatcher.resumptions.keepUp ??= () => this.keepUp();
+    return lease;
+  }
+
+  #renewOverdue(): void {
+    const nowMs = performance.now();
+    this.#nextLookMs = nowMs + COLLECT_MS;
+    for (const lease of this.#leases) if (lease[RENEWALS].dueAtMs <= nowMs) this.#due.add(lease);
+    this.#renewAll();
+  }
+
+  #renewAll(): void {
+    const due = [...this.#due].filter((lease) => this.#leases.has(lease));
+    this.#due.clear();
+    if (due.length === 0) return;
+    const atOnce = Math.min(LEASES_IN_REQUEST_MAX, this.#limits()?.operationsInTxn ?? Infinity);
+    for (let from = 0; from < due.length; from += atOnce) this.#renew(due.slice(from, from + atOnce));
+    this.#dispatcher.flush();
+  }
+
+  #renew(leases: readonly Lease[]): void {
+    const sentAt = performance.now();
+    const call = leaseKeepAliveCall(leases.map(({ id }) => id));
+    // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
+    const leftMs = leases.map((lease) => Math.max(lease.remainingMs, lease[RENEWALS].hopedMs));
+    const timeoutMs = Math.max(1, Math.ceil(Math.max(...leftMs)));
+    for (const lease of leases) lease[RENEWALS].sent(sentAt);
+    this.#dispatcher.submit(call, Math.min(timeoutMs, this.#timeoutMs), null).then(
+      (result) => this.#answered(leases, sentAt, (result as LeaseKeepAliveReply).ttlsMs),
+      () => leases.forEach((lease) => lease.notRenewed()),
+    );
+  }
+
+  #answered(leases: readonly Lease[], sentAt: number, ttlsMs: readonly number[]): void {
+    for (const [i, lease] of leases.entries()) this.#kept(lease, sentAt, ttlsMs[i] ?? 0);
+    // A reply that was read late may find the next renewal due already.
+    const nowMs = performance.now();
+    if (leases.some((lease) => lease[RENEWALS].dueAtMs <= nowMs)) this.#renewOverdue();
+  }
+
+  #kept(lease: Lease, sentAt: number, ttlMs: number): void {
+    if (ttlMs > 0) {
+      lease.renewed(sentAt, ttlMs);
+      return;
+    }
+    const message = `the cluster does not know lease ${lease.id} any more, or the user may not write all its keys`;
+    lease.lose(new RaftKvError("LEASE_NOT_FOUND", message + lease[RENEWALS].hint, { lease: lease.id }));
+  }
+}

@@ -1,0 +1,182 @@
+import { Op, ProtocolError, RaftKvError, loginRequest } from "@raftkv/protocol";
+import type { LoginProof, LoginReply } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import { backoffMs, wantedWaitMs } from "../base/backoff.js";
+import { isRefusal, refusalError } from "./pending-request.js";
+import type { Connection } from "../transport/connection.js";
+import type { Credentials } from "../options/credentials.js";
+
+const RETRY_MS = { first: 50, last: 1_000 };
+/**
+ * If one connection is already logging in with the password, other connections wait this long to reuse its ticket. The
+ * wait is limited because the node that checks the password may be stalled.
+ */
+const TICKET_WAIT_MS = 1_000;
+/** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
+const RENEW_MS = { soonest: 50, latest: 3_600_000 };
+
+export interface LoginsOwner {
+  nextRequestId(): number;
+  anyConnection(): Connection | null;
+}
+
+/**
+ * Authenticates a client's connections. A password login returns a ticket that every member accepts, and the client
+ * renews the ticket before it expires. The cluster thus hashes each client's password only once, even if all clients
+ * reconnect after a failover.
+ */
+export class Logins {
+  /** The error with which the latest login failed permanently, or null. */
+  failure: RaftKvError | null = null;
+  readonly #credentials: Credentials;
+  readonly #timeoutMs: number;
+  readonly #owner: LoginsOwner;
+  /** The login in progress on each connection. Concurrent callers share it. */
+  readonly #inProgress = new Map<Connection, Promise<RaftKvError | null>>();
+  readonly #timers = new Set<Timer>();
+  #ticket: string | null = null;
+  #byPassword: Promise<unknown> | null = null;
+  #renewal: Timer | null = null;
+  #closed = false;
+
+  constructor(credentials: Credentials, timeoutMs: number, owner: LoginsOwner) {
+    this.#credentials = credentials;
+    this.#timeoutMs = timeoutMs;
+    this.#owner = owner;
+  }
+
+  /**
+   * The ticket that a new connection sends in its hello message, or null if the last login was rejected. A ticket in
+   * the hello saves a separate login request, which would queue behind other clients' writes on a new leader.
+   */
+  get ticket(): string | null {
+    return this.failure === null ? this.#ticket : null;
+  }
+
+  /**
+   * Logs in on a connection, and never throws. Resolves with the error if the cluster rejects the password, and with
+   * null otherwise. Null does not prove that the login succeeded, because the node may have been unable to check the
+   * password. A later request is then rejected for lack of a login, and this method is called again.
+   */
+  logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
+    const joined = this.#inProgress.get(connection);
+    if (joined !== undefined) return joined;
+    const limit = this.#after(this.#timeoutMs, () => {
+      const message = `the login did not finish within ${this.#timeoutMs} ms`;
+      connection.fail(new RaftKvError("UNAVAILABLE", message));
+      this.#inProgress.delete(connection);
+    });
+    const login = this.#prove(connection, isRenewal)
+      .then(
+        () => (this.failure = null),
+        (error: RaftKvError) => (error.retryable ? null : (this.failure = error)),
+      )
+      .finally(() => {
+        this.#cancel(limit);
+        this.#inProgress.delete(connection);
+      });
+    this.#inProgress.set(connection, login);
+    return login;
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const timer of this.#timers) this.#cancel(timer);
+  }
+
+  /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
+  async #prove(connection: Connection, isRenewal: boolean): Promise<void> {
+    if (isRenewal && (await this.#isAccepted(connection, { kind: "connection" }))) return;
+    if (this.#ticket === null && this.#byPassword !== null)
+      await this.#pause(TICKET_WAIT_MS, this.#byPassword);
+    const ticket = this.#ticket;
+    // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
+    if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
+    const byPassword = this.#credentials
+      .password()
+      .then((password) =>
+        this.#ask(connection, { kind: "password", name: this.#credentials.user, password }),
+      );
+    this.#byPassword = byPassword;
+    try {
+      await byPassword;
+    } finally {
+      if (this.#byPassword === byPassword) this.#byPassword = null;
+    }
+  }
+
+  async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
+    try {
+      const { enabled, ticket, user } = await this.#ask(connection, proof);
+      // A node that has just started may not know any users yet, and then reports that authentication is off. The
+      // ticket counts as accepted in that case, so that the password is not sent needlessly.
+      if (!enabled && proof.kind === "ticket") return true;
+      return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
+    } catch (error) {
+      if ((error as RaftKvError).retryable) throw error;
+      return false;
+    }
+  }
+
+  async #ask(connection: Connection, proof: LoginProof): Promise<LoginReply> {
+    for (let tries = 0; ; tries += 1) {
+      const id = this.#owner.nextRequestId();
+      const reply = await connection.logIn(id, loginRequest(id, this.#timeoutMs, proof));
+      if (reply === null) throw new RaftKvError("UNAVAILABLE", "the connection ended");
+      if (reply.op === Op.login) {
+        if (reply.ticket !== null && reply.user === this.#credentials.user)
+          this.#keep(reply.ticket, reply.ttlMs);
+        return reply;
+      }
+      if (!isRefusal(reply))
+        connection.fail(new ProtocolError(`a login was answered as operation ${reply.op}`));
+      else if (reply.code !== "OVERLOADED") throw refusalError(reply, connection.address);
+      else await this.#pause(wantedWaitMs(reply) ?? backoffMs(tries, RETRY_MS));
+    }
+  }
+
+  #keep(ticket: string, ttlMs: number): void {
+    this.#ticket = ticket;
+    this.#renewIn(Math.min(Math.max(ttlMs / 2, RENEW_MS.soonest), RENEW_MS.latest));
+  }
+
+  #renewIn(delayMs: number, retryMs = Math.max(delayMs / 4, RETRY_MS.last)): void {
+    this.#cancel(this.#renewal);
+    this.#renewal = this.#after(delayMs, () => {
+      if (this.failure !== null) return;
+      // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
+      this.#renewIn(retryMs, retryMs);
+      const connection = this.#owner.anyConnection();
+      if (connection !== null) void this.logIn(connection, true);
+    });
+  }
+
+  #pause(delayMs: number, sooner?: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#after(delayMs, resolve);
+      const end = (): void => {
+        this.#cancel(timer);
+        resolve();
+      };
+      sooner?.then(end, end);
+    });
+  }
+
+  /** Starts a timer that `close` cancels (C4). */
+  #after(delayMs: number, then: () => void): Timer | null {
+    if (this.#closed) return null;
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      then();
+    }, delayMs);
+    this.#timers.add(timer);
+    return timer;
+  }
+
+  #cancel(timer: Timer | null): void {
+    if (timer === null) return;
+    clearTimeout(timer);
+    this.#timers.delete(timer);
+  }
+}

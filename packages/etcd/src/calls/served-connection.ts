@@ -1,0 +1,184 @@
+import type { Socket } from "node:net";
+import type { ProtocolConnection, ProtocolHost, KeptAccount } from "@raftkv/node";
+import { LinkProgress } from "@raftkv/protocol";
+import { performance, setImmediate } from "@raftkv/protocol/timers";
+import { Roster } from "../http2/roster.js";
+import type { StreamCount } from "../http2/streams.js";
+import { Election, Lock } from "../wire/index.js";
+import type { Connection } from "./call.js";
+import type { ServerLimits } from "./limits.js";
+import type { ServedCall } from "./served-call.js";
+import { DEADLINE_EXCEEDED, SERVER_STOPPED, STATUS } from "../wire/status.js";
+import type { Status } from "../wire/status.js";
+
+/**
+ * The node throttles a connection by its CPU cost ("work"), measured as an equivalent number of received bytes. Work is
+ * added up and reported only once it reaches this amount, because less would never trigger the throttle.
+ */
+const WORK_STEP_BYTES = 32 * 1024;
+/** A client with more queued calls than this is flooding the node, so each further call is charged extra work. */
+const USUAL_WAITING_CALLS = 2048;
+const WAITING_WORK_BYTES = 2048;
+/** The stricter limit on `backlogBytes` that applies while all clients together have too much unread data. */
+const CROWDED_BACKLOG_BYTES = 64 * 1024;
+
+export const CANCELED: Status = { code: STATUS.canceled, message: "context canceled" };
+
+export interface Shared {
+  readonly limits: ServerLimits;
+  readonly streams: StreamCount;
+  onBug(error: unknown): void;
+}
+
+/** The base class of gRPC and gateway connections. It tracks the calls, their deadlines and their dispatch order. */
+export abstract class ServedConnection implements Connection, ProtocolConnection {
+  abstract readonly unsentBytes: number;
+  abstract readonly partialBytes: number;
+  readonly socket: Socket;
+  readonly remote: string;
+  readonly shared: Shared;
+  readonly host: ProtocolHost;
+  readonly kept: KeptAccount;
+  context: unknown = null;
+  turn = 0;
+  turnBytes = 0;
+  /** A cached clock reading, updated when bytes arrive and when waiting calls are dispatched. */
+  nowMs = performance.now();
+  protected readonly calls = new Roster<ServedCall>();
+  protected isHeld = false;
+  /** The calls that are waiting to dispatch a request, in arrival order. */
+  readonly #waiting = new Set<ServedCall>();
+  readonly #progress = new LinkProgress();
+  /** The last time that the socket made progress or had nothing to send. */
+  #stuckSinceMs = this.nowMs;
+  #closeListeners: (() => void)[] | null = [];
+  #pumped: ServedCall | null = null;
+  #earliestDeadlineMs = Infinity;
+  #workBytes = 0;
+  #isFull = false;
+  #isWakeScheduled = false;
+
+  constructor(socket: Socket, shared: Shared, host: ProtocolHost) {
+    this.socket = socket;
+    this.remote = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.shared = shared;
+    this.host = host;
+    this.kept = host.kept.account();
+    socket.once("close", () => this.#closed());
+  }
+
+  /** The unsent bytes that backpressure cannot limit, such as those of responses that are already complete. */
+  protected abstract readonly backlogBytes: number;
+
+  get isAnswering(): boolean {
+    return [...this.calls.all()].some(
+      ({ method }) => method.kind === "unary" && method !== Lock.Lock && method !== Election.Campaign,
+    );
+  }
+
+  setFull(isFull: boolean): void {
+    this.#isFull = isFull;
+    this.wake();
+  }
+
+  whenClosed(listener: () => void): void {
+    if (this.#closeListeners === null) setImmediate(listener);
+    else this.#closeListeners.push(listener);
+  }
+
+  hold(isHeld: boolean): void {
+    this.isHeld = isHeld;
+    this.wake();
+  }
+
+  worked(bytes: number): void {
+    this.#workBytes += bytes;
+    if (this.#workBytes < WORK_STEP_BYTES || this.isHeld || this.socket.destroyed) return;
+    const workBytes = this.#workBytes;
+    this.#workBytes = 0;
+    this.host.worked(this, workBytes);
+  }
+
+  look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
+    const { socket } = this;
+    if (this.#progress.hasMoved(socket) || socket.writableLength === 0 || wasAsleep)
+      this.#stuckSinceMs = nowMs;
+    else if (nowMs - this.#stuckSinceMs >= silenceMs) this.drop("its responses are not read");
+    this.wake();
+    if (nowMs < this.#earliestDeadlineMs) return;
+    this.#earliestDeadlineMs = Infinity;
+    for (const call of this.calls.all()) {
+      if (call.deadlineMs <= nowMs) call.cancel(DEADLINE_EXCEEDED);
+      else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, call.deadlineMs);
+    }
+  }
+
+  drop(why: string): void {
+    if (this.socket.destroyed) return;
+    this.host.cut(this, why, why);
+    this.socket.destroy();
+  }
+
+  /** Cancels the streaming calls, which would never end on their own. Unary calls may still complete. */
+  goAway(): void {
+    for (const call of this.calls.all()) if (call.method.kind !== "unary") call.cancel(SERVER_STOPPED);
+  }
+
+  began(call: ServedCall): void {
+    this.calls.add(call);
+    if (call.deadlineMs < this.#earliestDeadlineMs) this.#earliestDeadlineMs = call.deadlineMs;
+  }
+
+  ended(call: ServedCall): void {
+    this.calls.delete(call);
+    if (this.#waiting.size > 0) this.#waiting.delete(call);
+  }
+
+  /** Returns whether the call may dispatch a request now. If not, the call is queued and pumped later. */
+  admits(call: ServedCall): boolean {
+    if ((this.#waiting.size === 0 || this.#pumped === call) && this.#isOpen) return true;
+    this.#waiting.add(call);
+    if (this.#waiting.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
+    return false;
+  }
+
+  pumpSoon(call: ServedCall): void {
+    this.#waiting.add(call);
+    this.wake();
+  }
+
+  protected wake(): void {
+    if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#isOpen) return;
+    this.#isWakeScheduled = true;
+    setImmediate(() => this.#pumpWaiting());
+  }
+
+  get #isOpen(): boolean {
+    if (this.#isFull || this.isHeld) return false;
+    const { backlogBytes } = this;
+    if (backlogBytes < CROWDED_BACKLOG_BYTES) return true;
+    return backlogBytes < this.shared.limits.backlogBytes && !this.host.isCrowded;
+  }
+
+  #pumpWaiting(): void {
+    this.#isWakeScheduled = false;
+    this.nowMs = performance.now();
+    // A call that is queued again during this loop waits for the next round.
+    let left = this.#waiting.size;
+    for (const call of this.#waiting) {
+      if (left-- === 0 || !this.#isOpen) break;
+      this.#waiting.delete(call);
+      this.#pumped = call;
+      call.pump();
+    }
+    this.#pumped = null;
+    this.wake();
+  }
+
+  #closed(): void {
+    for (const call of this.calls.all()) call.cancel(CANCELED);
+    const listeners = this.#closeListeners ?? [];
+    this.#closeListeners = null;
+    for (const listener of listeners) listener();
+  }
+}

@@ -1,0 +1,62 @@
+import type { Borrower, Protocol, Service } from "@raftkv/node";
+import { authRoutes } from "./auth/auth-service.js";
+import { guardLogin } from "./auth/login-gate.js";
+import { clusterRoutes } from "./cluster/cluster-service.js";
+import { concurrencyRoutes } from "./concurrency/concurrency-service.js";
+import { EarlyConnections } from "./grpc/early-connections.js";
+import { EtcdServer } from "./grpc/server.js";
+import { kvRoutes } from "./kv/kv-service.js";
+import { leaseRoutes } from "./lease/lease-service.js";
+import { HealthProbe, healthRoutes } from "./maintenance/health.js";
+import { maintenanceRoutes } from "./maintenance/maintenance-service.js";
+import { Probes } from "./maintenance/probes.js";
+import { VERSIONS } from "./maintenance/versions.js";
+import { WatchService } from "./watch/watch-service.js";
+import { Gate } from "./gate.js";
+import { LocalMember } from "./api/local-member.js";
+
+const DISABLED = { leaderChanged() {}, tick() {}, flush() {} };
+
+/** Serves etcd's v3 API. Pass it to a node in `protocols` (programs written for 0.2.0 pass it as `lendTo`). */
+export function etcdApi(node: Service): Protocol & Borrower {
+  if (node.options.etcdApi === "off") return DISABLED;
+  const member = new LocalMember(node);
+  const gate = new Gate(member);
+  const watches = new WatchService(member);
+  const probe = new HealthProbe(member);
+  const probes = new Probes(member, probe);
+  const routes = [
+    ...kvRoutes(member),
+    ...watches.routes,
+    ...leaseRoutes(member),
+    ...clusterRoutes(member),
+    ...maintenanceRoutes(member),
+    ...concurrencyRoutes(member),
+    ...authRoutes(member),
+  ];
+  const early = new EarlyConnections(node.options);
+  const server = new EtcdServer({
+    early,
+    routes: [...routes.map((route) => gate.guard(guardLogin(member, route))), ...healthRoutes()],
+    versions: () => VERSIONS,
+    health: (query) => probe.whyUnhealthy(query),
+    probe: (path, query) => probes.answer(path, query),
+    options: node.options,
+    logger: node.logger,
+  });
+  return {
+    handler: server,
+    guest: server,
+    leaderChanged: () => gate.leaderChanged(),
+    tick(nowMs) {
+      gate.tick(nowMs);
+      probe.tick(nowMs);
+      watches.tick(nowMs);
+      early.tick(nowMs, node);
+    },
+    flush() {
+      watches.applied();
+      server.flush();
+    },
+  };
+}
