@@ -44,13 +44,13 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
     if (lock === null) {
       throw new CliError("LOCK_HELD", EXIT.refused, `lock ${JSON.stringify(name)} is held by another client`);
     }
-    const code = await runHolding(lock, command, context, {
+    const { code, wasStalled } = await runHolding(lock, command, context, {
       graceMs,
       marginPercent,
       isCommandOnly: argv.commandOnly,
     });
-    if (lock.signal.aborted) {
-      const { message } = lock.signal.reason as Error;
+    if (lock.signal.aborted || wasStalled) {
+      const message = (lock.signal.reason as Error | undefined)?.message ?? "raftkv stood still for too long";
       const said = `the lock was lost while ${command[0]} was running (it exited with ${code}): ${message}`;
       throw new CliError("LOCK_LOST", EXIT.refused, said);
     }

@@ -36,6 +36,13 @@ export interface HoldingOptions {
   readonly isCommandOnly: boolean;
 }
 
+interface Held {
+  /** The command's exit code, or 128 plus the number of the signal that killed it. */
+  readonly code: number;
+  /** Whether this process stood still beyond the guard's deadline, which counts as the loss of the lock. */
+  readonly wasStalled: boolean;
+}
+
 function processesText(pids: readonly number[]): string {
   const named = pids.slice(0, NAMED_MAX).map((pid) => `${pid} (${visible(programOf(pid) ?? "?")})`);
   const more = pids.length > NAMED_MAX ? ` and ${pids.length - NAMED_MAX} more` : "";
@@ -56,6 +63,10 @@ class Holding {
   readonly #refused = new Set<number>();
   #work: Work | null = null;
   #marginMs = 0;
+  /** The deadline of the last order, at which the guard stops the command. */
+  #untilMs = Infinity;
+  #wasStalled = false;
+  #isLost = false;
   #wasSignalled = false;
   #sentSigterm = false;
   #isKilled = false;
@@ -69,7 +80,7 @@ class Holding {
     this.#signalProbe = options.isCommandOnly || hasTerminal() ? new GroupSignalProbe() : null;
   }
 
-  async run(program: string, args: readonly string[]): Promise<number> {
+  async run(program: string, args: readonly string[]): Promise<Held> {
     const { key, name, token } = this.#lock;
     const run = randomUUID();
     const env = {
@@ -82,16 +93,17 @@ class Holding {
     const detached = this.#signalProbe === null;
     const sharedSession = detached ? null : (processRow(process.pid)?.session ?? 0);
     const plan = { mark: `${MARK}=${run}`, sharedSession, isCommandOnly: this.#options.isCommandOnly };
-    this.#keepOrdering(plan);
+    this.#keepOrdering(plan, program);
     const child = spawn(program, args, { stdio: "inherit", cwd: this.#context.cwd, env, detached });
-    if (child.pid === undefined) return this.#notStarted(child, program);
+    if (child.pid === undefined) return { code: await this.#notStarted(child, program), wasStalled: false };
     const work = new Work(identify(plan, child.pid), (pid, error) => this.#warnUnsignalled(pid, error));
     this.#work = work;
     this.#order();
     if (this.#lock.signal.aborted) this.lost(program);
     const [code, signal] = (await once(child, "exit")) as [number | null, NodeJS.Signals | null];
     await this.#waitForLeftovers(work, program);
-    return code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
+    const wasStalled = this.#wasStalled || this.#isOverdue;
+    return { code: code ?? 128 + (signal === null ? 0 : constants.signals[signal]), wasStalled };
   }
 
   /**
@@ -106,6 +118,8 @@ class Holding {
   }
 
   lost(program: string): void {
+    if (this.#isLost) return;
+    this.#isLost = this.#work !== null;
     // The signal is sent first, because writing to a terminal or a pipe may block.
     this.#work?.signal("SIGTERM");
     this.#onSigtermSent();
@@ -118,6 +132,10 @@ class Holding {
     clearInterval(this.#orderTimer);
     this.#guard.close();
     this.#signalProbe?.close();
+  }
+
+  get #isOverdue(): boolean {
+    return !this.#sentSigterm && machineMs() >= this.#untilMs;
   }
 
   #onSigtermSent(): void {
@@ -157,22 +175,24 @@ class Holding {
    * Keeps sending the guard process the deadline at which it must stop the command. Each renewal of the lock moves the
    * deadline, and the guard must learn of that before the old deadline passes, so the deadline is sent frequently.
    */
-  #keepOrdering(plan: WorkPlan): void {
+  #keepOrdering(plan: WorkPlan, program: string): void {
     // The margin is a percentage of the TTL. The lock was just acquired, so `remainingMs` is close to the full TTL.
     this.#marginMs = (this.#lock.remainingMs * this.#options.marginPercent) / 100;
     const everyMs = Math.min(Math.max(this.#marginMs / 4, ORDER_MS.least), ORDER_MS.most);
-    this.#orderTimer = setInterval(() => this.#order(), everyMs);
+    this.#orderTimer = setInterval(() => {
+      if (!this.#isOverdue) return this.#order();
+      // The guard may have stopped the command, so a renewal that is read after the stall must not save the run.
+      this.#wasStalled = true;
+      this.lost(program);
+    }, everyMs);
     this.#order(plan);
   }
 
   #order(work: WorkPlan | undefined = this.#work?.identity): void {
     if (work === undefined) return;
-    this.#guard.send({
-      work,
-      untilMs: machineMs() + this.#lock.remainingMs - this.#marginMs / 2,
-      graceMs: this.#options.graceMs,
-      sentSigterm: this.#sentSigterm,
-    });
+    this.#untilMs = machineMs() + this.#lock.remainingMs - this.#marginMs / 2;
+    const { graceMs } = this.#options;
+    this.#guard.send({ work, untilMs: this.#untilMs, graceMs, sentSigterm: this.#sentSigterm });
   }
 
   async #notStarted(child: ChildProcess, program: string): Promise<number> {
@@ -195,15 +215,15 @@ class Holding {
 }
 
 /**
- * Runs the command and waits for it and its descendants. Returns its exit code, or 128 plus the number of the signal
- * that killed it. If the lock is lost, all the processes get SIGTERM, and SIGKILL after the grace period.
+ * Runs the command and waits for it and its descendants. If the lock is lost, all the processes get SIGTERM, and
+ * SIGKILL after the grace period.
  */
 export async function runHolding(
   lock: Lock,
   command: readonly string[],
   context: Context,
   options: HoldingOptions,
-): Promise<number> {
+): Promise<Held> {
   const [program = "", ...args] = command;
   const holding = new Holding(lock, context, options);
   const onSignal = (signal: NodeJS.Signals): void => void holding.forward(signal);

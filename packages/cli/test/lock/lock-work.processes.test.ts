@@ -1,14 +1,16 @@
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { constants, readFileSync, writeFileSync } from "node:fs";
+import { constants, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client } from "@raftkv/client";
+import { PassThrough } from "node:stream";
+import type { Client, Lock } from "@raftkv/client";
 import { expect } from "chai";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { PATIENCE_MS, itLong } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { tableFromPs } from "../../dist/lock/process-table.js";
+import { runHolding } from "../../dist/lock/run-holding.js";
 import { findByMark } from "../../dist/lock/work.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
@@ -181,6 +183,20 @@ describe("raftkv lock and what its command starts", () => {
     await run.until("the work ends", () => !isRunning(work));
     run.child.kill("SIGCONT");
     expect(await run.ended()).to.equal(5);
+  });
+
+  it("a stall in which the guard stopped the work counts as a loss, even if a renewal then saves the lock", async () => {
+    const file = join(nodes.dir, `${name}.pid`);
+    const renewed = { key: "k", name, token: 1, remainingMs: 1_000, signal: new AbortController().signal };
+    const context = { env: process.env, cwd: nodes.dir, err: new PassThrough() };
+    // The command ends with 0, so nothing else would tell that its work was cut short.
+    const script = `trap "exit 0" TERM; echo $$ >${file}.new; mv ${file}.new ${file}; sleep 300 & wait`;
+    const options = { graceMs: PATIENCE_MS, marginPercent: 10, isCommandOnly: false };
+    const held = runHolding(renewed as Lock, ["sh", "-c", script], context as never, options);
+    const until = performance.now() + PATIENCE_MS;
+    while (performance.now() < until && (!existsSync(file) || isRunning(Number(readFileSync(file, "utf8")))))
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+    expect((await held).wasStalled).to.equal(true);
   });
 
   itLong("the guard leaves standard error blocking, which the command shares with it", async function () {
