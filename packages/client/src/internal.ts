@@ -1,5 +1,8 @@
 // What raftkv's other packages need from the client. Nothing here is promised to programs.
 export { expiringKeysAt } from "./kv/expiring-keys.js";
+export { parsePosition, resumeOf } from "./consumer/position.js";
+export { Claims } from "./queue/claims.js";
+export { countedRanges, revival, sumCounts } from "./queue/inspect.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
 export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";

@@ -67,6 +67,15 @@ describe("the console's calls for streams, queues and locks", () => {
       "the oldest record has aged",
       async () => ((await lag())?.waitingMs ?? 0) > (first?.waitingMs ?? 0),
     );
+    // A rewound position is a bare number, like a counter. It may be typed twice, and may end in a line feed.
+    for (let i = 0; i < 5; i += 1) await client.increment("counter");
+    for (const next of ["1", "0\n"]) {
+      await client.put("events-position", next);
+      const found = await call("findConsumers", { stream: stream?.id ?? 0, prefix: "", from: "" });
+      expect(found.keys).to.deep.equal(["events-position"]);
+      const { next: seq, records } = (await client.stream("events").lag("events-position")) ?? {};
+      expect(await lag()).to.include({ next: seq, records });
+    }
   });
 
   it("counts the jobs of a namespace as the client does, and retries a dead job so that a worker runs it with its data", async () => {

@@ -20,8 +20,10 @@ export interface Position {
   readonly fromTimestampMs: number | null;
 }
 
-export interface StoredPosition extends Position {
-  readonly kv: KeyValue;
+type Stored = Pick<KeyValue, "text" | "createRevision" | "version">;
+
+export interface StoredPosition<Kv = KeyValue> extends Position {
+  readonly kv: Kv;
   /** The lease id of the copy of the consumer that is handling records, or 0. */
   readonly worker: number;
   /**
@@ -65,7 +67,7 @@ export function stillAt(key: Uint8Array, position: Position): Compare[] {
 }
 
 /** @throws {RaftKvError} NOT_A_NUMBER. */
-export function parsePosition(kv: KeyValue): StoredPosition {
+export function parsePosition<Kv extends Stored>(kv: Kv): StoredPosition<Kv> {
   let value: unknown = null;
   try {
     value = JSON.parse(kv.text().trim());
@@ -88,6 +90,15 @@ export function parsePosition(kv: KeyValue): StoredPosition {
   const isOriginal =
     fields["stamp"] === stampOf(kv.createRevision, kv.version) && kv.text().startsWith(headOf(position));
   return { ...position, kv, worker: isOriginal ? (countOf(fields["worker"]) ?? 0) : 0, isOriginal };
+}
+
+/** Returns where a consumer would resume. It starts a recreated stream at its first record (C12). */
+export function resumeOf(
+  { fromTimestampMs, isOriginal, next, stream }: StoredPosition<Stored>,
+  { first, id }: { readonly first: number; readonly id: number },
+): { seq: number } | { timestampMs: number } {
+  if (fromTimestampMs !== null) return { timestampMs: fromTimestampMs };
+  return { seq: isOriginal && stream !== null && stream !== id ? first : next };
 }
 
 /** Returns the prefix of the stored value that holds the position, without the worker and the stamp. */

@@ -15,6 +15,8 @@ export interface Claim {
   readonly versions: readonly string[];
 }
 
+type ClaimKey = Pick<KeyValue<string>, "key" | "value" | "createRevision">;
+
 /** All claims of a queue, and the shifts whose lease is alive. */
 export class Claims {
   /** The revision at which the claims were read. */
@@ -25,18 +27,16 @@ export class Claims {
   readonly #byVersion = new Map<string, readonly Claim[]>();
   readonly #liveShifts = new Set<string>();
 
-  private constructor(layout: Layout, revision: number) {
+  constructor(layout: Layout, revision: number, keys: readonly ClaimKey[]) {
     this.#layout = layout;
     this.revision = revision;
+    for (const kv of keys.toSorted((a, b) => a.createRevision - b.createRevision)) this.apply(kv.key, kv);
   }
 
   static async read({ client, layout }: QueueContext, options: RequestOptions): Promise<Claims> {
     const range = { start: layout.claim, end: endOf(layout.claimer) };
     const { entries, revision } = await client.getRange(range, options);
-    const claims = new Claims(layout, revision);
-    for (const kv of entries.toSorted((a, b) => a.createRevision - b.createRevision))
-      claims.apply(kv.key, kv);
-    return claims;
+    return new Claims(layout, revision, entries);
   }
 
   /** Lists the claims, oldest first. */
@@ -63,14 +63,14 @@ export class Claims {
   }
 
   /** Applies the change of any key. Returns the claim that it creates, or null. */
-  apply(key: string, kv: KeyValue | null): Claim | null {
+  apply(key: string, kv: Omit<ClaimKey, "key"> | null): Claim | null {
     const { claim, claimer } = this.#layout;
     if (key.startsWith(claim)) return kv === null ? this.#delete(key) : this.#add(key, kv);
     if (key.startsWith(claimer)) this.#liveShifts[kv === null ? "delete" : "add"](key.slice(claimer.length));
     return null;
   }
 
-  #add(key: string, kv: KeyValue): Claim | null {
+  #add(key: string, kv: Omit<ClaimKey, "key">): Claim | null {
     // A claim whose reply was lost is written again, and keeps its age.
     if (this.#byKey.has(key)) return null;
     const shift = key.slice(this.#layout.claim.length, key.lastIndexOf("/"));

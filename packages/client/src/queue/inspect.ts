@@ -89,26 +89,34 @@ export async function countJobs(context: QueueContext, options: RequestOptions):
   const { entries } = await client.getRange({ prefix: layout.due }, { ...options, limit: 1 });
   // Reading the time is a write, which must not create a queue that does not exist.
   const next = dueText((entries.length === 0 ? Date.now() : await timeOrOwn(context, options)) + 1);
-  const ranges = [
-    { start: layout.due, end: layout.due + next },
-    { start: layout.due + next, end: endOf(layout.due) },
-    { start: layout.delay, end: layout.delay + next },
-    { prefix: layout.dead },
-  ];
   const claims = await Claims.read(context, options);
   const then = { ...options, revision: claims.revision };
-  const [[due = 0, later = 0, held = 0, dead = 0], active] = await Promise.all([
-    Promise.all(ranges.map((range) => client.count(range, then))),
+  const [counts, active] = await Promise.all([
+    Promise.all(countedRanges(layout, next).map((range) => client.count(range, then))),
     readVersions(context, claims.heldByLiveShifts(), then),
   ]);
+  return sumCounts(counts, active, next);
+}
+
+/** Returns the ranges of the due, later, held back and dead entries. `next` is the first time that is not due. */
+export function countedRanges({ dead, delay, due }: Layout, next: string) {
+  return [
+    { start: due, end: due + next },
+    { start: due + next, end: endOf(due) },
+    { start: delay, end: delay + next },
+    { start: dead, end: endOf(dead) },
+  ];
+}
+
+export function sumCounts(
+  [due = 0, later = 0, held = 0, dead = 0]: readonly number[],
+  active: readonly { readonly name: string }[],
+  next: string,
+): QueueCounts {
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
   const early = active.filter(({ name }) => name >= next).length;
-  return {
-    waiting: due - held - (active.length - early),
-    delayed: later + held - early,
-    active: active.length,
-    dead,
-  };
+  const waiting = due - held - (active.length - early);
+  return { waiting, delayed: later + held - early, active: active.length, dead };
 }
 
 /** Falls back on this machine's clock if the cluster takes no write, for example from a user who may only read. */
@@ -161,15 +169,24 @@ export async function retryJob(context: QueueContext, id: string, options: Reque
     const job = decodeJob(kv.value);
     if ((await dataOf(context, id, job, { ...options, revision })) === undefined) throw damagedJob(id);
     await refreshWithin(context, options);
-    const name = clock.nameAfter(0);
-    const value = encodeJob({ ...job, id, failed: 0, error: null, diedAtMs: null });
     const { succeeded } = await client
       .txn()
       .if(compare(deadKey).modRevision.equals(kv.modRevision))
-      .then(del(deadKey), put(layout.job + id, name), put(layout.due + name, value))
+      .then(...revival(layout, id, job, clock.nameAfter(0)))
       .commit(options);
     if (succeeded) return true;
   }
+}
+
+/** Gives a dead job all its attempts again, in a new entry called `name`. */
+export function revival(
+  { dead, due, job }: Layout,
+  id: string,
+  stored: StoredJob,
+  name: string,
+): Operation[] {
+  const value = encodeJob({ ...stored, id, failed: 0, error: null, diedAtMs: null });
+  return [del(dead + id), put(job + id, name), put(due + name, value)];
 }
 
 export async function removeJob(

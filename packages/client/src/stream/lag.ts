@@ -1,11 +1,8 @@
 import type { Bytes } from "../base/bytes.js";
-import type { KeyValue } from "../model/key-value.js";
-import type { StreamPlace } from "../reading/read-plan.js";
 import type { StreamContext } from "../reading/stream-context.js";
-import type { StreamInfo } from "../reading/stream-info.js";
 import type { StreamInfoOptions } from "../model/stream-options.js";
 import type { Stream } from "./stream.js";
-import { parsePosition } from "../consumer/position.js";
+import { parsePosition, resumeOf } from "../consumer/position.js";
 
 /** How far a consumer is behind the end of its stream. */
 export interface ConsumerLag {
@@ -27,7 +24,7 @@ export async function lagOf(
   const kv = await context.stm.client.get(position, options);
   const info = await stream.info(options);
   if (kv === null || info === null) return null;
-  const from = startOf(kv, info);
+  const from = resumeOf(parsePosition(kv), info);
   const caughtUp = { next: info.next, records: 0, behindMs: 0 };
   if ("seq" in from && from.seq >= info.next) return { ...caughtUp, next: from.seq };
   for await (const { seq, timestampMs } of stream.read({ ...options, from, limit: 1, skipTrimmed: true })) {
@@ -36,12 +33,4 @@ export async function lagOf(
     return { next, records: Math.max(0, info.next - next), behindMs };
   }
   return "seq" in from ? { next: from.seq, records: info.next - from.seq, behindMs: 0 } : caughtUp;
-}
-
-function startOf(kv: KeyValue, info: StreamInfo): StreamPlace {
-  const { fromTimestampMs, isOriginal, next, stream } = parsePosition(kv);
-  if (fromTimestampMs !== null) return { timestampMs: fromTimestampMs };
-  // A consumer starts a recreated stream at its first record (C12).
-  const isRecreated = isOriginal && stream !== null && stream !== info.id;
-  return { seq: isRecreated ? info.first : next };
 }

@@ -1,18 +1,17 @@
 // These calls read the stored layout of the client's work queues (docs/reference/queues.md).
 import { randomBytes } from "node:crypto";
-import { queueOfTimeStream } from "@raftkv/client/internal";
+import { Claims, countedRanges, queueOfTimeStream, revival, sumCounts } from "@raftkv/client/internal";
 import {
   Layout,
   QUEUES_PREFIX,
   decodeJob,
   dueText,
-  encodeJob,
   endOf,
   entryName,
   nameOf,
 } from "@raftkv/client/queue-layout";
 import { prefixRange, singleKey } from "@raftkv/protocol";
-import type { KeyRange, TxnOp } from "@raftkv/protocol";
+import type { KeyRange } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
 import { Scan } from "../scan.js";
@@ -80,29 +79,24 @@ const queueCounts = defineCall({
     const layout = new Layout(name.toString(), namespace.toString());
     return visitor.read(rangeOf(layout.claim, endOf(layout.due)), async (view) => {
       const held = view.store.hold(view.store.revision);
-      const count = async (start: string, end: string) => {
-        const query = {
-          range: rangeOf(start, end),
-          keysOnly: true,
-          limit: COUNT_MAX,
-          isWanted: view.isWanted,
-        };
-        const { entries, more } = await held.rangeList(query);
-        return { count: entries.length, more };
-      };
+      const query = { keysOnly: true, limit: COUNT_MAX, isWanted: view.isWanted };
       try {
-        const now = dueText(Date.now() + 1);
-        const due = await count(layout.due, layout.due + now);
-        const later = await count(layout.due + now, endOf(layout.due));
-        const heldBack = await count(layout.delay, layout.delay + now);
-        const dead = await count(layout.dead, endOf(layout.dead));
-        const { names: active, more } = await activeEntries(held, layout, view);
-        const early = active.filter((entry) => entry >= now).length;
+        const next = dueText(nowMs(view) + 1);
+        const lists = [];
+        for (const { start, end } of countedRanges(layout, next))
+          lists.push(await held.rangeList({ ...query, range: rangeOf(start, end) }));
+        const [due, later, heldBack, dead] = lists.map(({ more }) => more);
+        const { active, more } = await activeEntries(held, layout, view);
+        const counts = sumCounts(
+          lists.map(({ entries }) => entries.length),
+          active,
+          next,
+        );
         return {
-          waiting: { count: Math.max(0, due.count - heldBack.count - active.length + early), more: due.more },
-          delayed: { count: later.count + heldBack.count - early, more: later.more || heldBack.more },
-          active: { count: active.length, more },
-          dead,
+          waiting: { count: Math.max(0, counts.waiting), more: due === true },
+          delayed: { count: counts.delayed, more: later === true || heldBack === true },
+          active: { count: counts.active, more },
+          dead: { count: counts.dead, more: dead === true },
         };
       } finally {
         held.release();
@@ -152,7 +146,7 @@ const retryJob = defineCall({
   takes: { namespace: "place", name: "key", id: "key" },
   async run(visitor, given) {
     const [layout, id] = [new Layout(given.name.toString(), given.namespace.toString()), given.id.toString()];
-    const [deadKey, jobKey] = [Buffer.from(layout.dead + id), Buffer.from(layout.job + id)];
+    const deadKey = Buffer.from(layout.dead + id);
     const range = singleKey(deadKey);
     const dead = await visitor.read(range, ({ store }) => store.get(deadKey));
     if (dead === null) throw new Refusal("JOB_NOT_FOUND", "this job is not dead any more");
@@ -163,40 +157,31 @@ const retryJob = defineCall({
     if (!isJson(job.data.length > 0 ? job.data : await readPayload()))
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
     const entry = entryName(0, Date.now() * 1_000, randomBytes(8).toString("hex"));
-    const value = encodeJob({ ...job, id, failed: 0, error: null, diedAtMs: null });
-    const put = (key: Buffer, bytes: Uint8Array): TxnOp => ({
-      kind: "put",
-      key,
-      value: bytes,
-      lease: 0,
-      wantPrevious: false,
-    });
-    const isDone = await visitor.commit({ range, target: "mod", relation: "=", operand: dead.modRevision }, [
-      { kind: "delete", range, wantPrevious: false },
-      put(jobKey, Buffer.from(entry)),
-      put(Buffer.from(layout.due + entry), value),
-    ]);
+    const isDone = await visitor.commit(
+      { range, target: "mod", relation: "=", operand: dead.modRevision },
+      revival(layout, id, job, entry).map(({ op }) => op),
+    );
     if (!isDone) throw new Refusal("JOB_NOT_FOUND", "somebody has retried or removed this job meanwhile");
     return {};
   },
 });
 
-/** Returns the names of the entries that a living worker holds. The oldest claim that lists an entry holds it (C15). */
+/** The cluster's time has reached that of its last entry, even if this node's clock is behind. */
+function nowMs({ machine }: View): number {
+  return Math.max(Date.now(), machine.calendar.originMs + machine.logTimeMs);
+}
+
+/** Returns the entries that a living worker holds. The shifts are read apart, so that many claims cannot hide them. */
 async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout, { isWanted }: View) {
-  const range = rangeOf(layout.claim, endOf(layout.claim));
-  const { entries, more } = await held.range({ range, maxBytes: PAGE_BYTES, isWanted });
-  const isHolderAlive = new Map<string, boolean>();
-  for (const { key, value } of entries.toSorted((one, other) => other.createRevision - one.createRevision)) {
-    const [shift] = Buffer.from(key).toString().slice(layout.claim.length).split("/");
-    const isAlive = held.peek(Buffer.from(layout.claimer + shift)) !== null;
-    for (const version of byteString(value).split("\n")) isHolderAlive.set(version, isAlive);
-  }
-  const exists = (version: string): boolean =>
-    version === `${nameOf(version)} ${held.peek(Buffer.from(layout.due + nameOf(version)))?.modRevision}`;
-  const names = [...isHolderAlive].flatMap(([version, isAlive]) =>
-    isAlive && exists(version) ? nameOf(version) : [],
-  );
-  return { names, more };
+  const read = (prefix: string) =>
+    held.range({ range: rangeOf(prefix, endOf(prefix)), maxBytes: PAGE_BYTES, isWanted });
+  const [{ entries, more }, shifts] = [await read(layout.claim), await read(layout.claimer)];
+  const keys = [...entries, ...shifts.entries].map((kv) => ({ ...kv, key: Buffer.from(kv.key).toString() }));
+  const active = new Claims(layout, held.revision, keys).heldByLiveShifts().flatMap((version) => {
+    const name = nameOf(version);
+    return version === `${name} ${held.peek(Buffer.from(layout.due + name))?.modRevision}` ? { name } : [];
+  });
+  return { active, more };
 }
 
 function isJson(bytes: Uint8Array | undefined): boolean {

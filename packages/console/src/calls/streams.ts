@@ -1,4 +1,4 @@
-import { queueOfTimeStream } from "@raftkv/client/internal";
+import { parsePosition, queueOfTimeStream, resumeOf } from "@raftkv/client/internal";
 import { chunkKey, chunkRange, decodeChunk, parseChunkKey, singleKey } from "@raftkv/protocol";
 import type { StreamInfo, StreamRecordBytes } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
@@ -10,8 +10,10 @@ import type { View } from "../visitor.js";
 const PAGE = 50;
 const PREVIEW_BYTES = 200;
 const CHUNKS_BYTES = 2 * 1024 * 1024;
-/** A consumer's position is a short JSON object with this beginning (docs/reference/streams.md). */
-const POSITION = { start: Buffer.from('{"next":'), bytesMax: 512 };
+/** A consumer's position is a short JSON object with this beginning, or a number (docs/reference/streams.md). */
+const POSITION = { start: /^(?:\{"next":|\s*\d+\s*$)/, bytesMax: 512 };
+/** The search looks this many versions back, since every counter looks like a rewound position. */
+const REWINDS_MAX = 3;
 
 interface StreamRecord extends StreamRecordBytes {
   readonly seq: number;
@@ -84,13 +86,13 @@ const findConsumers = defineCall({
   takes: { stream: "count", prefix: "place", from: "place" },
   run: (visitor, { from, prefix, stream }) =>
     visitor.read("login", async (view) => {
-      const scan = new Scan(view, { prefix, from, batch: 1_024, withValues: true });
+      const scan = new Scan(view, { prefix, from, batch: 256, withValues: true });
       const keys: string[] = [];
       let searched = 0;
       for await (const entries of scan.batches()) {
         searched += entries.length;
         for (const entry of entries)
-          if (positionIn(entry)?.stream === stream) keys.push(byteString(entry.key));
+          if (streamOfPosition(view, entry) === stream) keys.push(byteString(entry.key));
       }
       return { keys, searched, bytes: scan.bytes, next: scan.cursor };
     }),
@@ -104,16 +106,15 @@ const lag = defineCall({
     const position = positionIn(await visitor.read(singleKey(key), ({ store }) => store.get(key)));
     return visitor.read(chunkRange(name), async (view) => {
       const stream = view.machine.streams.info(name);
-      if (position === null || stream === null || stream.id !== position.stream) return null;
-      const { fromTimestampMs } = position;
-      // A consumer that has handled nothing yet may be waiting for a time instead of a number.
+      if (position === null || stream === null) return null;
+      const from = resumeOf(position, stream);
       const next =
-        typeof fromTimestampMs === "number"
-          ? Math.max(
+        "seq" in from
+          ? from.seq
+          : Math.max(
               stream.first,
-              (await view.machine.streams.seek(name, { by: "time", at: fromTimestampMs })).chunk,
-            )
-          : position.next;
+              (await view.machine.streams.seek(name, { by: "time", at: from.timestampMs })).chunk,
+            );
       const oldest = await recordAt(view, name, Math.max(next, stream.first));
       const waitingMs = oldest === null ? 0 : Math.max(0, Date.now() - oldest.timestampMs);
       return { next, records: Math.max(0, stream.next - next), waitingMs };
@@ -153,17 +154,28 @@ async function recordsBefore(
   return found;
 }
 
-function positionIn(
-  entry: KeyValue | null,
-): { next: number; stream: unknown; fromTimestampMs: unknown } | null {
+function positionIn(entry: KeyValue | null) {
   if (entry === null || entry.value.length > POSITION.bytesMax) return null;
-  if (!POSITION.start.equals(entry.value.subarray(0, POSITION.start.length))) return null;
+  const text = byteString(entry.value);
   try {
-    const { fromTimestampMs, next, stream } = JSON.parse(byteString(entry.value)) as Record<string, unknown>;
-    return Number.isSafeInteger(next) ? { next: next as number, stream, fromTimestampMs } : null;
+    return POSITION.start.test(text) ? parsePosition({ ...entry, text: () => text }) : null;
   } catch {
     return null;
   }
+}
+
+/** A position that was rewound to a number names no stream, so the versions before it are asked. */
+function streamOfPosition({ store }: View, latest: KeyValue): number | null {
+  for (let entry: KeyValue | null = latest, rewinds = 0; entry !== null; rewinds += 1) {
+    const [position, revision]: [ReturnType<typeof positionIn>, number] = [
+      positionIn(entry),
+      entry.modRevision - 1,
+    ];
+    if (position?.stream !== null) return position?.stream ?? null;
+    if (rewinds === REWINDS_MAX || entry.version === 1 || revision < store.compactionFloor) break;
+    entry = store.get(entry.key, { revision });
+  }
+  return null;
 }
 
 export const STREAM_CALLS = { streams, records, record, findConsumers, lag };
