@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 const PAGE = "docs/internals/rules.md";
 /** Rule numbers start at 1. After % or #, the same characters are hex digits. */
-const CITED = /(?<![\w%#])[RWSFCEAJ][1-9]\d?\b/g;
+export const CITED = /(?<![\w%#])[RWSFCEAJ][1-9]\d?\b/g;
 /** Matches a table row with the rule's name, its statement and its reason. */
 const DEFINED = /^\| ([RWSFCEAJ][1-9]\d?) \| [^|\s].* \| [^|\s].* \|\s*$/;
 

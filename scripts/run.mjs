@@ -71,6 +71,8 @@ function runNamed(group, args) {
   }
   if (group === "mutants" && args.join(" ") === "--fit")
     return buildAndRun(group, async () => (await import("./mutants-fit.mjs")).fit(), []);
+  if (group === "mutants" && !hasName && args.some((flag) => /^--(?:draw|at)\b/.test(flag)))
+    return buildAndRun(group, "scripts/draw/main.mjs", args);
   if (args.length === 0 || args[0] === "--help") {
     console.log(listing(group));
     return 0;

@@ -15,7 +15,7 @@ const GRACE_MS = 5_000;
  * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. One failure is added
  * if the process fails although no test did, if no test starts or finishes for `silenceMs`, or if `signal` aborts it.
  */
-export async function runBatch(files, { nodeArgs = [], args = [], env = process.env, silenceMs, signal }) {
+export async function runBatch(files, { nodeArgs = [], args = [], env = process.env, cwd, silenceMs, signal }) {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-tests-"));
   const [eventsPath, outputPath] = [join(folder, "events"), join(folder, "output")];
   try {
@@ -23,6 +23,7 @@ export async function runBatch(files, { nodeArgs = [], args = [], env = process.
     // The output goes to a file, because a leftover child process would keep a pipe open.
     const output = openSync(outputPath, "a");
     const child = spawn(process.execPath, [...nodeArgs, MOCHA, ...args, ...files], {
+      cwd,
       env: { ...env, RAFTKV_TEST_EVENTS: eventsPath },
       stdio: ["ignore", output, output],
       // A separate process group lets us kill everything that the tests started.
