@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { withExpiryHeld } from "@raftkv/fsm";
 import type { Put } from "@raftkv/fsm";
 import { PLAIN_PUT } from "@raftkv/protocol";
+import { DUE_MARKS_FROM, HANDLES_FROM, dueMark, dueTimeOf } from "../dist/state/lease-numbers.js";
 import { MachineState } from "../dist/state/machine-state.js";
 import { HistoryAges } from "../dist/time/history-ages.js";
 import { TestLog } from "./support/log.js";
@@ -53,6 +54,13 @@ describe("the calendar in the log (F11)", () => {
     expect(await surviving("9 s", "more", "n", ...later)).to.deep.equal(["more", ...later]);
     expect(await log.apply({ kind: "clock" }, { stampMs: 1 })).to.deep.include({ leases: [] });
     expect(await surviving("more", ...later)).to.deep.equal([]);
+  });
+
+  it("counts only expired keys as expired", async () => {
+    await log.apply(txn([], [putFor("a", 1), putFor("b", 1), putFor("c", 60_000)]));
+    await afterDowntime(10_000);
+    await log.grantLease(5_000);
+    expect([await surviving("a", "b", "c"), log.machine.expiring.expired]).to.deep.equal([["c"], 2]);
   });
 
   it("does not shorten the life of a key that was put before the downtime was known", async () => {
@@ -135,5 +143,12 @@ describe("the ages of history", () => {
     let numbers = 0;
     ages.write({ varint: () => (numbers += 1) } as never);
     expect(numbers / 2).to.be.below(400);
+  });
+});
+
+describe("a key's lease number (F9)", () => {
+  it("is a time only between the leases and the handles", () => {
+    const numbers = [DUE_MARKS_FROM - 1, dueMark(0), dueMark(Infinity), HANDLES_FROM];
+    expect(numbers.map(dueTimeOf)).to.deep.equal([null, 0, HANDLES_FROM - DUE_MARKS_FROM - 1, null]);
   });
 });

@@ -92,6 +92,14 @@ describe("client.stm under contention", () => {
     expect(runs).to.be.at.most(120);
   });
 
+  it("a run that has the turn commits, even if it updates other keys than the run before", async () => {
+    await client.stm(async (tx) => {
+      await add(tx, (runs += 1) === 1 ? "a" : "b");
+      if (runs === 1) cluster.state.put("a", "0");
+    });
+    expect([runs, await numberAt("b")]).to.deep.equal([2, 1]);
+  });
+
   it("a body may wait for a transaction that stands behind it", async () => {
     await withTurn("a", () => loser("a"));
     expect(await numberAt("a")).to.equal(2);

@@ -37,6 +37,16 @@ describe("retrying (C1)", () => {
     });
   }
 
+  it("only a serializable read backs off when node after node sends it away", () => {
+    const after = (refusals: number, mayBeStale: boolean): string =>
+      afterRefusal(reply("UNAVAILABLE"), { ...READ, refusals, mayBeStale }).kind;
+    expect([after(7, true), after(8, true), after(100, false)]).to.deep.equal([
+      "reroute",
+      "later",
+      "reroute",
+    ]);
+  });
+
   it("a session makes a write whose outcome was unknown one to send again (F3)", () => {
     const verdict = (state: RetryState): string => afterRefusal(reply("OUTCOME_UNKNOWN"), state).kind;
     expect([verdict(WRITE), verdict(IN_SESSION), verdict(BATCH)]).to.deep.equal([

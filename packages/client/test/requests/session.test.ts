@@ -30,6 +30,14 @@ describe("sessions (F3)", () => {
     expect(sessions).to.deep.equal([null, null, 101, 101]);
   });
 
+  it("a write keeps its session beside reads in its frame, and after a refusal", async () => {
+    const { leader, connect } = await fakeCluster();
+    const client = await connect();
+    await failure(client.put("k", "v", { lease: 999 }), "LEASE_NOT_FOUND");
+    await Promise.all([client.get("k"), client.put("k", "v"), client.get("k")]);
+    expect(leader.frames.map(({ session }) => session?.session ?? null)).to.deep.equal([null, 101, 101]);
+  });
+
   it("a write whose answer was lost is sent again, and carried out once", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();

@@ -177,6 +177,13 @@ describe("against a real node", () => {
       expect(ahead).to.be.within(4, 6);
     });
 
+    it("sends a full batch without lingering", async () => {
+      const writer = real.fresh().writer({ lingerMs: 3_600_000, maxBatchRecords: 2 });
+      const results = await Promise.all(numbers(0, 2).map((n) => writer.append(numbered(n, n + 1))));
+      expect(results.map(({ first }) => first)).to.deep.equal([0, 1]);
+      await writer.close();
+    });
+
     it("lingers over turns until it is flushed, and keeps the records' own times apart", async () => {
       const stream = real.fresh();
       const writer = stream.writer({ lingerMs: 3_600_000 });

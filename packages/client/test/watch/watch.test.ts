@@ -237,9 +237,15 @@ describe("watch (F6)", () => {
       leader.requests.some(({ op }) => op === Op.watchCancel),
     );
     expect(watch.nextRevision, "nothing was consumed").to.equal(1);
+    await watch[Symbol.asyncIterator]().next();
+    await client.get("k");
+    expect(
+      leader.requests.filter(({ op }) => op === Op.watch),
+      "one event makes no room",
+    ).to.have.length(1);
     const { events } = collect(watch);
-    await until("all came", () => events.length === 100);
-    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 100 }, (_, i) => i + 1));
+    await until("all came", () => events.length === 99);
+    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 99 }, (_, i) => i + 2));
     const [, again] = leader.requests.filter(({ op }) => op === Op.watch);
     expect(again).to.have.property("fromRevision").that.is.below(50);
   });

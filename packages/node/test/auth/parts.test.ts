@@ -6,7 +6,7 @@ import { Op, expiryListReply } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
 import { Audit } from "../../dist/auth/audit.js";
 import { Authority } from "../../dist/auth/authority.js";
-import { checkSettings } from "../../dist/auth/changes.js";
+import { checkSettings, validateChange } from "../../dist/auth/changes.js";
 import type { ChangeContext } from "../../dist/auth/changes.js";
 import { ANONYMOUS } from "../../dist/auth/login.js";
 import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
@@ -251,4 +251,14 @@ describe("a watch that loses its permission (A2)", () => {
       expect(told).to.deep.equal(["denied", "denied"]);
     });
   }
+});
+
+describe("a change of a user", () => {
+  it("may set no password, but not an empty or a huge one", () => {
+    const passwords = [null, RIGHT, Buffer.alloc(0), Buffer.alloc(3), Buffer.alloc(100_000, "x")];
+    const isRefused = passwords.map(
+      (password) => validateChange({ kind: "userAdd", name: "ann", password }) !== null,
+    );
+    expect(isRefused).to.deep.equal([false, false, true, true, true]);
+  });
 });

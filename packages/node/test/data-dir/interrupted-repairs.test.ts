@@ -30,7 +30,17 @@ describe("a crash between two steps of a repair", () => {
 
   for (const steps of [0, 1, 2, 3, 4]) {
     it(`leaves one new server and all old files, after ${steps} steps of moving a damaged log aside (R32)`, async () => {
-      const options = parseNodeOptions({ name: "n1", dataDir: dir, init: true }, {});
+      const options = parseNodeOptions(
+        {
+          name: "n1",
+          dataDir: dir,
+          init: true,
+          listenClient: "127.0.0.1:7401",
+          listenPeer: "127.0.0.1:7501",
+          initialCluster: "n1=127.0.0.1:7501",
+        },
+        {},
+      );
       const old = { ...openRecord(options, false), clusterId: "c".repeat(32) };
       saveRecord(dir, old);
       for (const file of [...OLD, ...STAYING]) writeFileSync(place(file), "");
@@ -47,7 +57,9 @@ describe("a crash between two steps of a repair", () => {
       await finishRetiring(options, {});
       const record = readRecord(dir);
       expect(record).to.include({ start: "join", begun: false, clusterId: null, rejoins: old.clusterId });
-      expect(record.serverId).to.not.equal(old.serverId).and.equal(successor ?? record.serverId);
+      expect(record.serverId)
+        .to.equal(successor ?? record.serverId)
+        .and.not.equal(old.serverId);
       const kept = [...[...OLD, "node.json"].map((file) => join(aside, file)), ...STAYING];
       expect(kept.filter((file) => !existsSync(join(dir, file)))).to.deep.equal([]);
       expect(OLD.filter((file) => existsSync(join(dir, file)))).to.deep.equal([]);
@@ -76,9 +88,21 @@ describe("a crash between two steps of a repair", () => {
     };
 
     const CASES: [string, (generation: number) => unknown, { isServing: boolean; isNoted: boolean }][] = [
-      ["the damage was noted", (own) => saveDamageNote(dir, own, DAMAGE), { isServing: false, isNoted: true }],
-      ["the note was torn", () => writeFileSync(place("damaged.json"), '{"gen'), { isServing: false, isNoted: true }],
-      ["the store was replaced", (own) => saveDamageNote(dir, own - 1, DAMAGE), { isServing: true, isNoted: false }],
+      [
+        "the damage was noted",
+        (own) => saveDamageNote(dir, own, DAMAGE),
+        { isServing: false, isNoted: true },
+      ],
+      [
+        "the note was torn",
+        () => writeFileSync(place("damaged.json"), '{"gen'),
+        { isServing: false, isNoted: true },
+      ],
+      [
+        "the store was replaced",
+        (own) => saveDamageNote(dir, own - 1, DAMAGE),
+        { isServing: true, isNoted: false },
+      ],
       [
         "the damage was noted, and the checkpoint is lost",
         (own) => saveDamageNote(dir, own, DAMAGE) && rmSync(place("checkpoint")),

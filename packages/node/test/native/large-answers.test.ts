@@ -55,6 +55,15 @@ describe("reads with large answers (C5, C7)", () => {
     expect(order).to.deep.equal(["a", "a", "a", "b"]);
   });
 
+  it("get one turn's bytes in a turn, however many replies the turn before had (C5)", async () => {
+    const limits = { concurrency: 10, waitingMax: 10, turnBytesMax: 100 };
+    const queue = new ReadScheduler<object>({ ...limits, otherRequests: () => 0, onFailed: () => {} });
+    for (let i = 0; i < 3; i += 1) queue.answered(100);
+    for (let i = 0; i < 3; i += 1) queue.add(limits, async () => queue.answered(100));
+    await turn();
+    expect(queue.waiting).to.equal(2);
+  });
+
   it("leave nothing behind, though their client always asks for the next one before the last is done (C7)", async () => {
     const queue = new ReadScheduler<object>({
       concurrency: 1,

@@ -6,6 +6,7 @@ import { parseNodeOptions } from "@raftkv/node";
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry } from "raft-ts";
+import { NOT_THEIRS } from "../../dist/peer/check-peer.js";
 import { Formation } from "../../dist/peer/formation.js";
 import { createDirectory, openRecord, saveRecord } from "../../dist/data-dir/identity.js";
 
@@ -101,6 +102,12 @@ describe("what a node knows of the members (R21, R25)", () => {
       ...(members === null ? {} : { directory: { members: entries, removed: [] } }),
     };
   };
+
+  it("a founder ignores a cluster that does not list its name", () => {
+    const founder = formation("n1", "init");
+    expect(founder.meet(formed("n2", [member("n2"), member("n3")], 7))).to.equal(NOT_THEIRS);
+    expect([founder.formed, events]).to.deep.equal([false, []]);
+  });
 
   /** A member that has joined, and knows the members as they stand at `index`. */
   function joined(index: number): { node: Formation; all: PeerMember[] } {

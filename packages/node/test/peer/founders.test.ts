@@ -32,7 +32,13 @@ describe("founders that disagree (R31)", () => {
     ["has another id in an earlier round", inRound(0, 0), CHANGED, "IDENTITY_CHANGED", 1],
     ["is about to reach this round", inRound(0, 1), null, "IDENTITY_CHANGED", 1],
     ["has given up on this round", inRound(1, 2), null, "IDENTITY_CHANGED", 2],
-    ["is refused for another reason", inRound(1, 5), { code: "WRONG_CLUSTER", message: "" }, "WRONG_CLUSTER", 1],
+    [
+      "is refused for another reason",
+      inRound(1, 5),
+      { code: "WRONG_CLUSTER", message: "" },
+      "WRONG_CLUSTER",
+      1,
+    ],
     ["runs without --auto", peer(), CHANGED, "IDENTITY_CHANGED", 1],
   ];
   for (const [what, other, refusal, code, nextRound] of MEETINGS) {

@@ -97,6 +97,13 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
     expect(await figure("cut_total")).to.equal(cutBefore + 1);
   });
 
+  it("a gRPC client that has the wrong port is turned away", async () => {
+    const lost = stranger();
+    lost.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
+    await over(lost);
+    expect([lost.text.slice(0, 12), nodes.failures.size]).to.deep.equal(["HTTP/1.1 400", 0]);
+  });
+
   it("of too many that have said no hello the oldest gives way", async () => {
     const first = await stranger().upgraded(PEER_PATH);
     const refusedBefore = await figure("refused_total");

@@ -5,6 +5,8 @@ import type { Configuration, LogBase, RaftRestart } from "raft-ts";
 import { temporaryDirectory } from "@raftkv/kit";
 import { recover } from "../../../dist/group/replica/recovery.js";
 import { newRecord } from "../../../dist/data-dir/identity.js";
+import { LEASE_BASE_FORMAT } from "../../../dist/group/replica/lease-base.js";
+import { record as founder } from "../../support/founders.js";
 
 const GROUP = groupId(1);
 const [N1, ANOTHER] = [serverId("1111111111111111"), serverId("2222222222222222")];
@@ -69,4 +71,29 @@ describe("a member that was killed while it got the log (R25)", () => {
     const error = await restart(1, baseAt(0, NOBODY), WITH_NAMES).catch((reason: unknown) => reason as Error);
     expect(error).to.include({ code: "DAMAGED" });
   });
+});
+
+describe("the first start of a restored founder (F10)", () => {
+  for (const [format, entries] of [
+    [LEASE_BASE_FORMAT - 1, 0],
+    [LEASE_BASE_FORMAT, 1],
+  ] as const) {
+    it(`logs ${entries} lease bases if the founder in the middle knows format ${format}`, async () => {
+      const dir = temporaryDirectory();
+      const log = await LogWriter.open({ dir });
+      try {
+        const members = founder().members.map((member, at) => ({ ...member, serverId: `${at}`.repeat(16) }));
+        const record = founder({
+          members,
+          clusterId: "c".repeat(32),
+          restored: { index: 9, term: 2, source: "backup" },
+        });
+        const restart = await recover(GROUP, log, record, logIndex(9), (id) => (id === N1 ? format : null));
+        expect(restart.entries.to).to.equal(10 + entries);
+      } finally {
+        await log.close();
+        rmSync(dir, { recursive: true });
+      }
+    });
+  }
 });

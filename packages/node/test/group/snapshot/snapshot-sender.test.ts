@@ -7,6 +7,7 @@ import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
+import { ASKED, SnapshotGiver } from "../../../dist/group/snapshot/giver.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 
 const TERM = term(7);
@@ -116,11 +117,38 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
     ]);
   });
 
+  it("do not include one without data, as a witness gets it", () => {
+    const [from, to] = [serverId("a"), serverId("witness")];
+    sender.announced(
+      [{ kind: "installSnapshot", from, to, term: TERM, base: baseAt(1), withData: false }],
+      0,
+    );
+    expect(sender.coveredFor(to)).to.equal(null);
+  });
+
   it("are all closed when the leadership ends", () => {
     sender.stop();
     expect([covered(), closed]).to.deep.equal([
       [null, null, null],
       [1, 2, 3],
     ]);
+  });
+});
+
+describe("a member that is asked for a snapshot (R26)", () => {
+  it("opens one for repeated requests, another for a later index, and none that it lacks", () => {
+    const told: string[] = [];
+    const giver = new SnapshotGiver({
+      self: serverId("a"),
+      logBase: () => baseAt(1),
+      appliedIndex: () => logIndex(6),
+      openSnapshot: () => new Promise(() => told.push("opens")),
+      send: (_: unknown, { kind }: SnapshotBody) => told.push(kind),
+    } as never);
+    const answers = [5, 5, 4, 6, 7].map((next) => {
+      giver.received(serverId("b"), { kind: "fetch", group: groupId(1), term: ASKED, transfer: 0, next }, 0);
+      return told.splice(0).join();
+    });
+    expect(answers).to.deep.equal(["opens", "", "", "opens", "done"]);
   });
 });

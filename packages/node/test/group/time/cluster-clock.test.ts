@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { CALENDAR_FORMAT } from "@raftkv/fsm";
 import type { Configuration, GroupId, ServerId } from "raft-ts";
 import { ClusterClock } from "../../../dist/group/time/cluster-clock.js";
+import { LeaderCalendar } from "../../../dist/group/time/leader-calendar.js";
 
 const START_MS = 1_800_000_000_000;
 const YEAR_MS = 365 * 86_400_000;
@@ -170,6 +171,19 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     members.down.add("d");
     expect(members.pass(3_000)).to.be.at.most(10);
     expect(members.isAgreed).to.equal(false);
+  });
+
+  it("is never guessed to be before the time in the log, even if every clock says so", () => {
+    const members = new Members("abc");
+    members.errors["a"] = -YEAR_MS;
+    members.down.add("b").add("c");
+    members.pass(3_000);
+    expect(members.clock.nowMs(START_MS)).to.equal(START_MS);
+  });
+
+  it("is unknown to a member that does not lead, so that it deletes nothing by age", () => {
+    const calendar = new LeaderCalendar({ machine: () => null, wallMs: () => START_MS } as never);
+    expect([calendar.agreedMs(), calendar.nowMs()]).to.deep.equal([null, START_MS]);
   });
 
   describe("in a cluster of one", () => {

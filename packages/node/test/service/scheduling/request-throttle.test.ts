@@ -78,6 +78,27 @@ describe("those who send more than their share (C5, C7)", () => {
     expect(one.begun + two.begun).to.equal(128);
   });
 
+  it("take turns, so that the last of three gets a slice before the first gets another", async () => {
+    const throttle = new RequestThrottle();
+    const senders = [1, 2, 3].map(() => new Sender(throttle));
+    const begun = (): number[] => senders.map((sender) => sender.begun);
+    throttle.otherClientActive(other, ALWAYS);
+    for (const sender of senders) throttle.wait(sender);
+    throttle.began(100, 64);
+    throttle.ended(1);
+    let answered = 0;
+    try {
+      await until("three slices", () => {
+        const all = begun().reduce((sum, count) => sum + count);
+        throttle.ended(all - answered);
+        return (answered = all) >= 3 * 64;
+      });
+      expect(Math.min(...begun())).to.be.at.least(64);
+    } finally {
+      for (const sender of senders) throttle.leave(sender);
+    }
+  });
+
   it("go on after a while also when their slice is never answered, and at once when the others are gone", async () => {
     const throttle = new RequestThrottle();
     const sender = new Sender(throttle);

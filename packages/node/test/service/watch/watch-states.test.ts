@@ -105,6 +105,21 @@ describe("a watch between catching up and live (F6)", () => {
     expect(store.reads).to.equal(2);
   });
 
+  for (const turns of [0, 1, 2, 3]) {
+    it(`tells nothing while the store is away from ${turns} turns into catching up, and the rest later`, async () => {
+      write([["a", small]], [["a", small]]);
+      native.serve(request(1, key("a"), { fromRevision: 1, wantPrevious: true }), sink);
+      for (let turn = 0; turn < turns; turn += 1) await nextTurn();
+      serving = false;
+      const before = seen(1);
+      for (let turn = 0; turn < 5; turn += 1) await nextTurn();
+      expect(seen(1)).to.deep.equal(before);
+      serving = true;
+      await settled();
+      expect(seen(1)).to.deep.equal(["1 put a", "2 put a"]);
+    });
+  }
+
   it("from the past reads the store, and goes on live without a gap or a repeat", async () => {
     write([["a", small]], [["a", small]]);
     native.serve(request(1, prefix("a"), { fromRevision: 2, progress: true }), sink);

@@ -42,6 +42,15 @@ describe("writes at a leader that does not know the time yet (F11)", () => {
     expect([admitted.splice(0), refused]).to.deep.equal([[PUT, renewal], ["OVERLOADED"]]);
     time.isSettled = true;
     gate.tick(60);
-    expect(admitted).to.deep.equal([{ ...APPEND, timestampMs: 7 }, PUT]);
+    expect(admitted.splice(0)).to.deep.equal([{ ...APPEND, timestampMs: 7 }, PUT]);
+    const nested = (append: object): Command =>
+      ({
+        kind: "txn",
+        compares: [],
+        then: [PUT, append, PUT],
+        else: [{ kind: "txn", compares: [], then: [], else: [append] }],
+      }) as Command;
+    pass(nested(APPEND));
+    expect(admitted, "in every branch").to.deep.equal([nested({ ...APPEND, timestampMs: 7 })]);
   });
 });

@@ -1,0 +1,45 @@
+import { rmSync } from "node:fs";
+import { temporaryDirectory } from "@raftkv/kit";
+import { StoreCorruptError } from "@raftkv/store";
+import { expect } from "chai";
+import { pino } from "pino";
+import { Healing } from "../../../dist/group/healing/healing.js";
+
+describe("a damaged store (S12, R26)", () => {
+  const damage = new StoreCorruptError("table", "a checksum", "another");
+  let directory: string;
+
+  beforeEach(() => (directory = temporaryDirectory()));
+  afterEach(() => rmSync(directory, { recursive: true }));
+
+  for (const [index, step] of [
+    [6, "asks for 7"],
+    [7, "installs 7"],
+    [9, "waits"],
+  ] as const) {
+    it(`${step} when it has applied 7, its log ends at 8, and it is given a snapshot of ${index}`, () => {
+      let taken = "waits";
+      const healing = new Healing({
+        self: "a",
+        raft: {
+          configuration: { voters: ["a", "b"], outgoing: [], learners: [], witnesses: [] },
+          status: () => ({ isStoreDamaged: true, appliedIndex: 5, leader: "b" }),
+          mayRestoreStore: (at: number) => at <= 8,
+        },
+        replica: { directory, damage, generation: 1, appliedIndex: 6, damaged: () => {} },
+        applier: { appliedIndex: 7, suspend: async () => {} },
+        snapshots: {
+          given: { index },
+          storeDamaged: () => {},
+          ask: (_: unknown, least: number) => (taken = `asks for ${least}`),
+          install: () => new Promise(() => (taken = `installs ${index}`)),
+        },
+        idleMs: 1_000,
+        logger: pino({ enabled: false }),
+        isStopped: () => false,
+      } as never);
+      healing.tick(performance.now());
+      expect(taken).to.equal(step);
+    });
+  }
+});

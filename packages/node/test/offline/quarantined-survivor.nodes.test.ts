@@ -1,0 +1,15 @@
+import { startCluster } from "@raftkv/kit/cluster";
+import { forceNewCluster } from "@raftkv/node";
+import { expect } from "chai";
+import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
+
+describe("a survivor whose data differed from the others'", () => {
+  it("cannot begin a new cluster", async () => {
+    const nodes = await startCluster({ nodes: 1 });
+    const { dataDir } = nodes.option("n1");
+    await nodes.stop("n1");
+    saveQuarantine(dataDir, { index: 1, expected: "a", found: "b", agreed: [], where: "" } as never);
+    const error = await forceNewCluster(dataDir, () => true).catch((thrown: unknown) => thrown);
+    expect(error).to.have.property("code", "DAMAGED");
+  });
+});
