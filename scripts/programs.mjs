@@ -82,6 +82,9 @@ export function listing(group) {
   const usage = `usage: npm run ${group} NAME [-- OPTIONS]`;
   const notes = ["Times are rough, for two idle cores. `-- --help` after a name lists its options."];
   if (group === "mutants")
-    notes.push("`npm run mutants -- --fit` checks that every list still applies, and runs no test.", "`npm run mutants -- --draw 150` tries mutants that a program draws; add `--help` for its options.");
+    notes.push(
+      "`npm run mutants -- --fit` checks that every list still applies, and runs no test.",
+      "`npm run mutants -- --draw 150` tries mutants that a program draws; add `--help` for its options.",
+    );
   return [usage, "", ...rows, "", ...notes].join("\n");
 }

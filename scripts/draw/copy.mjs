@@ -29,9 +29,10 @@ export function makeCopy(root, top, sites) {
   }
   writeFileSync(join(top, "probed.json"), JSON.stringify(probed));
   change(SIMULATOR.file, (code) => {
-    if (!code.includes(SIMULATOR.original)) throw new Error(`${SIMULATOR.file} lacks "${SIMULATOR.original}"`);
+    if (!code.includes(SIMULATOR.original))
+      throw new Error(`${SIMULATOR.file} lacks "${SIMULATOR.original}"`);
     const call = "code = probedSource(file, code, patches);";
-    return `import { probedSource } from ${importOf("simulated.mjs")};${code.replace(SIMULATOR.original, `${call} $&`)}`;
+    return `import ${importOf("probe.mjs")};import { probedSource } from ${importOf("simulated.mjs")};${code.replace(SIMULATOR.original, `${call} $&`)}`;
   });
   execFileSync(process.execPath, ["scripts/bundle.mjs"], { cwd: top });
 }

@@ -19,7 +19,10 @@ const OPTIONS = {
   at: option.list("instead, try the mutants at these places, such as node.ts:12 or fsm/src/", []),
   seconds: option.integer("a mutant survives once it has passed tests that usually take this long", 60),
   long: option.flag("use the long tier too"),
-  survey: option.text("keep in this file which tests reach which mutants, and run only changed tests to update it", null),
+  survey: option.text(
+    "keep in this file which tests reach which mutants, and run only changed tests to update it",
+    null,
+  ),
   jobs: option.integer("mutants at a time", availableParallelism()),
 };
 
@@ -29,7 +32,8 @@ const isHarmless = ({ change, file }) => HARMLESS[file]?.[change] !== undefined;
 
 function choose(sites, { at, draw, seed }) {
   if (at.length === 0) return new Random(seed).shuffled(sites).slice(0, draw);
-  const isAt = ({ file, line }, place) => (place.includes(":") ? `${file}:${line}`.endsWith(place) : file.includes(place));
+  const isAt = ({ file, line }, place) =>
+    place.includes(":") ? `${file}:${line}`.endsWith(place) : file.includes(place);
   const chosen = sites.filter((site) => at.some((place) => isAt(site, place)));
   if (chosen.length === 0) throw new UsageError(`--at ${at.join(",")} matches no mutant`);
   return chosen;
@@ -42,7 +46,9 @@ function report(chosen, verdicts) {
   for (const name of ["client", "fsm", "node", ""]) {
     const own = chosen.filter(({ file }) => file.startsWith(`packages/${name}`));
     const [caught, harmless] = [own.filter(isCaught).length, own.filter(isHarmless).length];
-    log(`${name || "all"}: ${own.length} mutants, ${caught} caught, ${harmless} harmless, ${own.length - caught - harmless} survive`);
+    log(
+      `${name || "all"}: ${own.length} mutants, ${caught} caught, ${harmless} harmless, ${own.length - caught - harmless} survive`,
+    );
   }
   return [...verdicts.keys()].every(isCaught);
 }
@@ -51,7 +57,9 @@ async function run(options) {
   const root = process.cwd();
   const sites = sitesOf(root);
   const chosen = choose(sites, options);
-  log(`${chosen.length} of ${sites.length} mutants${options.at.length === 0 ? `, --seed ${options.seed}` : ""}`);
+  log(
+    `${chosen.length} of ${sites.length} mutants${options.at.length === 0 ? `, --seed ${options.seed}` : ""}`,
+  );
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "raftkv-draw-")));
   atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
   const copies = Array.from({ length: options.jobs }, (_, job) => join(folder, `${job}`));
@@ -68,7 +76,9 @@ async function run(options) {
       const verdict = await tryMutant(top, sites.indexOf(site), turns, 1000 * options.seconds);
       verdicts.set(site, verdict);
       const otherwise = turns.length === 0 ? "survives, since no test reaches it" : "survives";
-      say(`${verdicts.size}/${total} ${nameOf(site)}: ${verdict.killer === null ? otherwise : `caught by ${verdict.killer}`}`);
+      say(
+        `${verdicts.size}/${total} ${nameOf(site)}: ${verdict.killer === null ? otherwise : `caught by ${verdict.killer}`}`,
+      );
     }
   };
   await Promise.all(copies.map(work));

@@ -28,7 +28,8 @@ function create() {
       return value;
     },
     bound(id, operator, left, right) {
-      if (!(left <= right && left >= right)) return operator[0] === "<" ? left < right : left > right;
+      const isEqual = left <= right && !(left < right);
+      if (!isEqual) return operator[0] === "<" ? left < right : left > right;
       differs(id);
       return (operator.length === 2) !== (id === mutant);
     },
@@ -39,4 +40,4 @@ function create() {
   };
 }
 
-globalThis.__probe ??= create();
+export const probe = (globalThis.__probe ??= create());

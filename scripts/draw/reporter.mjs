@@ -1,12 +1,12 @@
 // Mocha's reporter in a probed copy. It runs only the ordered tests, and tells the probe which of them is running.
 import { relative } from "node:path";
 import SpecWithEvents from "../../tests/support/reporter.mjs";
-import "./probe.mjs";
+import { probe } from "./probe.mjs";
 
 export default class ProbingReporter extends SpecWithEvents {
   constructor(runner, options) {
     super(runner, options);
-    const { begin, titles } = globalThis.__probe;
+    const { begin, titles } = probe;
     const wanted = new Set(titles);
     if (titles !== null) runner.grep({ test: (title) => wanted.has(title) });
     runner.on("suite", ({ file, root }) => root || begin(relative(".", file), null));

@@ -1,6 +1,5 @@
 // In a probed copy, the simulator's bundler passes every source file through this.
 import { readFileSync } from "node:fs";
-import "./probe.mjs";
 import { reprobe } from "./sites.mjs";
 
 let probed;

@@ -15,9 +15,10 @@ const PACKAGES = ["client", "fsm", "node"];
 const MOVED = { "<": "<=", "<=": "<", ">": ">=", ">=": ">" };
 const SWAPPED = { some: "every", every: "some" };
 const LEAVES = /^(?:Return|Throw|Break|Continue)Statement$/;
-/** These are the statements that the simulator's patches add to the sources. */
-const PATCHED_IN = /^if \((?:lagMs > 0\)|[^;{]*\) __simulator\.mark)/;
 
+/** Recognizes the `if` statements that the simulator's patches add to the sources. */
+const isPatchedIn = ({ consequent, start }, code) =>
+  code.startsWith("if (lagMs > 0)", start) || code.startsWith("__simulator.mark", consequent.start);
 const isJunction = (node) => node.type === "LogicalExpression" && node.operator !== "??";
 
 /** Returns the constant that takes the place of `node` if it is a single condition, and otherwise null. */
@@ -42,7 +43,7 @@ export function probe(file, code, firstId = 0) {
     return firstId + sites.push({ file, line: code.slice(0, start).split("\n").length, change }) - 1;
   };
   const visit = (node, parent, outer) => {
-    if (node.type === "IfStatement" && PATCHED_IN.test(code.slice(node.start, node.end))) return;
+    if (node.type === "IfStatement" && isPatchedIn(node, code)) return;
     const isNamed = /^(?:MethodDefinition|FunctionDeclaration)$/.test(node.type);
     const owner = (isNamed ? (node.key ?? node.id).name : null) ?? outer;
     const { callee, left, operator, right } = node;
@@ -87,7 +88,9 @@ export function reprobe(file, text, { count, firstId }) {
 /** @returns {Site[]} all sites in the source files that cite a rule. A site's number is its index. */
 export function sitesOf(root) {
   return PACKAGES.map((name) => join("packages", name, "src"))
-    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)))
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name)),
+    )
     .filter((file) => file.endsWith(".ts"))
     .sort()
     .flatMap((file) => {

@@ -44,13 +44,23 @@ export async function survey(files, { copies, keys, path, say }) {
   const known = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {};
   const digest = (file) => digestOf(readFileSync(join(copies[0], file)));
   const due = files.filter((file) => known[file]?.digest !== digest(file));
-  const batches = [false, true].flatMap((long) => batchesOf(due.filter((file) => isLong(file) === long), recordedTimes()));
+  const batches = [false, true].flatMap((long) =>
+    batchesOf(
+      due.filter((file) => isLong(file) === long),
+      recordedTimes(),
+    ),
+  );
   let done = 0;
   const work = async (top) => {
     while (batches.length > 0) {
       const batch = batches.shift();
-      const result = await runIn(top, batch, { isNoting: true, isLong: isLong(batch[0]), silenceMs: SILENCE_MS });
-      for (const { title } of result.failed) say(`not used, since it fails without a mutant: ${title}`);
+      const result = await runIn(top, batch, {
+        isNoting: true,
+        isLong: isLong(batch[0]),
+        silenceMs: SILENCE_MS,
+      });
+      for (const { title } of result.failed)
+        say(`not used, since it fails without a mutant: ${String(title)}`);
       const parts = partsOf(result, keys);
       for (const file of batch) known[file] = { digest: digest(file), parts: parts.get(file) ?? [] };
       writeFileSync(path, JSON.stringify(known));

@@ -1,4 +1,5 @@
 // Runs the tests that could catch a drawn mutant, the most promising first, until one fails for certain.
+import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { marksOf } from "../suite/marks.mjs";
 import { runIn } from "./copy.mjs";
@@ -27,8 +28,9 @@ export function turnsOf(site, sites, survey) {
     const tests = all.filter(({ fails, keys }) => !fails && (isShared || keys.includes(key)));
     const reached = [...new Set(parts.flatMap(({ keys }) => keys))];
     const near = reached.filter((one) => neighbours.has(one)).length;
-    const isNamesake = basename(name) === basename(site.file, ".ts");
-    const promise = (near ** 3 / Math.sqrt(reached.length)) * (isNamesake ? 10 : 1);
+    const subject = basename(site.file, ".ts");
+    const isAimed = basename(name) === subject || readFileSync(file, "utf8").includes(`/${subject}.js"`);
+    const promise = (near ** 3 / Math.sqrt(reached.length)) * (isAimed ? 10 : 1);
     const groups = [];
     for (const test of tests) {
       const isFull = groups.length === 0 || (starts !== "processes" && groups.at(-1).ms > TURN_MS);
@@ -55,7 +57,9 @@ async function isCertain(top, turns, mutant, { error, title }) {
   const suspects = own.length > 0 ? own : turns;
   if ((await run(top, suspects, null)).failed.length > 0) return false;
   const usesRealTime = suspects.some(({ file }) => marksOf(file).starts !== "sim");
-  const isPlain = !usesRealTime || (suspects.every(({ file }) => marksOf(file).starts === "nothing") && /^AssertionError/.test(error));
+  const isPlain =
+    !usesRealTime ||
+    (suspects.every(({ file }) => marksOf(file).starts === "nothing") && error.startsWith("AssertionError"));
   return isPlain || (await run(top, suspects, mutant)).failed.length > 0;
 }
 
@@ -65,11 +69,15 @@ export async function tryMutant(top, mutant, turns, budgetMs) {
   // The rounds grow, because most mutants fall to the first tests, and each process takes a second to start.
   for (let [spentMs, roundMs] = [0, 500]; left.length > 0 && spentMs < budgetMs; roundMs *= 3) {
     const round = [left.shift()];
-    const fits = ({ file, ms }) => !isLong(file) && !isLong(round[0].file) && ms + sum(round.map((turn) => turn.ms)) <= Math.min(roundMs, budgetMs - spentMs);
+    const fits = ({ file, ms }) =>
+      !isLong(file) &&
+      !isLong(round[0].file) &&
+      ms + sum(round.map((turn) => turn.ms)) <= Math.min(roundMs, budgetMs - spentMs);
     while (left.length > 0 && fits(left[0])) round.push(left.shift());
     spentMs += sum(round.map(({ ms }) => ms));
     const [failure] = (await run(top, round, mutant)).failed;
-    if (failure !== undefined && (await isCertain(top, round, mutant, failure))) return { killer: failure.title, untried: 0 };
+    if (failure !== undefined && (await isCertain(top, round, mutant, failure)))
+      return { killer: failure.title, untried: 0 };
   }
   return { killer: null, untried: sum(left.map(({ tests }) => tests.length)) };
 }

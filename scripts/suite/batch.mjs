@@ -15,7 +15,10 @@ const GRACE_MS = 5_000;
  * Resolves with `{ passed, skipped, failed: [{ title, error }], seconds: { file: n }, output }`. One failure is added
  * if the process fails although no test did, if no test starts or finishes for `silenceMs`, or if `signal` aborts it.
  */
-export async function runBatch(files, { nodeArgs = [], args = [], env = process.env, cwd, silenceMs, signal }) {
+export async function runBatch(
+  files,
+  { nodeArgs = [], args = [], env = process.env, cwd, silenceMs, signal },
+) {
   const folder = mkdtempSync(join(tmpdir(), "raftkv-tests-"));
   const [eventsPath, outputPath] = [join(folder, "events"), join(folder, "output")];
   try {
