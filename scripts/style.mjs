@@ -7,6 +7,8 @@ import { ruleProblems } from "./rule-names.mjs";
 
 const SOURCE_LINES_MAX = 400;
 const TEST_LINES_MAX = 600;
+/** A table is one job however long it grows. */
+const TABLES = new Set(["packages/protocol/src/error-codes.ts"]);
 
 /** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
 const MAY_IMPORT = {
@@ -80,7 +82,7 @@ function fileProblems(root) {
       const path = relative(root, file);
       const lines = readFileSync(file, "utf8").split("\n");
       const limit = TEST_FILE.test(path) ? TEST_LINES_MAX : SOURCE_LINES_MAX;
-      if (lines.length - 1 > limit)
+      if (lines.length - 1 > limit && !TABLES.has(path))
         problems.push(`${path} has ${lines.length - 1} lines, allowed are ${limit}`);
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
       problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));

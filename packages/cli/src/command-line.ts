@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
-import { recoverBytes, shieldPositionals, unescapeText } from "./input/arguments.js";
+import { recoverBytes, escapePositionals, unescapeText } from "./input/arguments.js";
 import { refuseSplitEndpoints } from "./connect/split-endpoints.js";
 import { COMMANDS, loadNamed } from "./commands.js";
-import type { Chosen, Context } from "./base/context.js";
+import type { Action, Chosen, Context } from "./base/context.js";
 import { reportOf, usageError } from "./base/errors.js";
 import { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
 import { Examples } from "./output/example-text.js";
@@ -64,8 +64,8 @@ async function buildParser(
     const build = named?.name === name ? named.build : undefined;
     const { describe, isGroup, usage } = heading;
     if (build === undefined) parser = parser.command(usage, describe, (command) => command);
-    else if (!isGroup) parser = build(parser, context, chosen, heading);
-    else parser = parser.command(usage, describe, (command) => build(command, context, chosen, heading));
+    else if (!isGroup) parser = build(parser, chosen, heading);
+    else parser = parser.command(usage, describe, (command) => build(command, chosen, heading));
   }
   return (
     parser
@@ -189,18 +189,16 @@ function explain(message: string, help: string, args: readonly string[]): string
 class CommandParsed extends Error implements Chosen {
   override readonly name = "CommandParsed";
   readonly afterDashes: readonly string[];
-  #action: Chosen["action"] = null;
+  action: ((context: Context) => Promise<number>) | null = null;
   constructor(afterDashes: readonly string[]) {
     super("the command line is understood");
     this.afterDashes = afterDashes;
   }
-  get action(): Chosen["action"] {
-    return this.#action;
-  }
-  /** Always throws, in order to unwind the yargs handler that sets the action. */
-  set action(action: Chosen["action"]) {
-    this.#action = action;
-    throw this;
+  runs<Arguments>(run: (context: Context, argv: Arguments) => Promise<number>): (argv: Arguments) => void {
+    return (argv) => {
+      this.action = (context) => run(context, argv);
+      throw this;
+    };
   }
 }
 
@@ -209,11 +207,11 @@ function argumentsForParser(typed: readonly string[], dashes: number): readonly 
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
-  return shieldPositionals(hideKeyOption(command === "lock" ? typed.slice(0, dashes) : typed));
+  return escapePositionals(hideKeyOption(command === "lock" ? typed.slice(0, dashes) : typed));
 }
 
 /** Parses the command line and returns its action. Returns null after printing a help text or the version. */
-async function choose(given: readonly string[], context: Context): Promise<Chosen["action"]> {
+async function choose(given: readonly string[], context: Context): Promise<Action | null> {
   // Like git and kubectl, accept `raftkv help kv put`.
   let args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
   // `--version` skips yargs, whose loading dominates the startup time.
@@ -231,23 +229,23 @@ async function choose(given: readonly string[], context: Context): Promise<Chose
   const typed = recoverBytes(args);
   const dashes = typed.includes("--") ? typed.indexOf("--") : typed.length;
   const chosen = new CommandParsed(typed.slice(dashes + 1));
-  const shielded = argumentsForParser(typed, dashes);
-  checkFlags(shielded);
+  const escaped = argumentsForParser(typed, dashes);
+  checkFlags(escaped);
   let failure: string | null = null;
   let text = "";
   const examples = new Examples();
-  const parser = await buildParser(shielded, context, chosen, examples);
+  const parser = await buildParser(escaped, context, chosen, examples);
   try {
-    await parser.parseAsync(shielded, {}, (error: Error | undefined, _argv: unknown, output: string) => {
+    await parser.parseAsync(escaped, {}, (error: Error | undefined, _argv: unknown, output: string) => {
       failure = error?.message ?? null;
       text = output;
     });
   } catch (error) {
     if (error !== chosen) throw error;
   }
-  if (failure !== null) throw usageError(showKeyOption(explain(failure, text, shielded)));
+  if (failure !== null) throw usageError(showKeyOption(explain(failure, text, escaped)));
   if (text !== "") context.out.write(`${showKeyOption(examples.putInto(text, helpColumns()))}\n`);
-  return chosen.action;
+  return chosen.action?.bind(null, context) ?? null;
 }
 
 /** Runs a command line and returns the exit code. Errors are printed, never thrown. */

@@ -1,8 +1,8 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context, Heading } from "./base/context.js";
+import type { Chosen, Heading } from "./base/context.js";
 
-/** Registers a command with the parser. The command's handler stores its action in `chosen`. */
-export type Build = (parser: Argv, context: Context, chosen: Chosen, heading: Heading) => Argv;
+/** Registers a command with the parser. */
+export type Build = (parser: Argv, chosen: Chosen, heading: Heading) => Argv;
 
 export interface Command extends Heading {
   /** Whether the command has subcommands. A group's `Build` function registers only the subcommands. */

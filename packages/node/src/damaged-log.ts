@@ -10,7 +10,7 @@ import { readQuarantine } from "./data-dir/quarantine.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { createLogger } from "./log-lines/logger.js";
 import { identityOf } from "./peer/member-lists.js";
-import { areOthersWhole } from "./peer/roll-call.js";
+import { othersHaveMajority } from "./peer/roll-call.js";
 import type { NodeParts } from "./running-node.js";
 import type { NodeOptions } from "./settings/options.js";
 
@@ -53,7 +53,7 @@ export async function retireDamagedServer(
     options,
   );
   const identity = identityOf(record, options, parts.logFormat ?? LOG_FORMAT);
-  if (!(await areOthersWhole(options, identity, logger))) {
+  if (!(await othersHaveMajority(options, identity, logger))) {
     damage.message +=
       "; the node moves its data aside once a majority of the voters runs without it, on 0.3.0 or later: start them, and then this node. " +
       "If their data is lost too, run `raftkv admin force-new-cluster` on a survivor, or restore a backup";

@@ -1,51 +1,41 @@
-import { LOG_FORMAT } from "@raftkv/fsm";
+import { setImmediate } from "@raftkv/protocol/timers";
 import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
-import { setImmediate } from "@raftkv/protocol/timers";
-import { Authority } from "./auth/authority.js";
-import { Frontend } from "./frontend.js";
+import { assemble } from "./assembly.js";
+import type { Assembly } from "./assembly.js";
 import { ReplicaDiffersError } from "./base/errors.js";
-import { DiskSpace } from "./data-dir/disk-space.js";
-import { Formation } from "./peer/formation.js";
-import { handOver } from "./hand-over.js";
+import type { Timings } from "./base/timings.js";
+import { withResolvers } from "./base/with-resolvers.js";
 import { ClusterFile } from "./data-dir/cluster-file.js";
+import { removedError } from "./data-dir/identity.js";
+import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 import { warnOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
-import { formatHostPort } from "./settings/host-port.js";
-import { httpRoutes } from "./http/http-routes.js";
-import { openRecord, removedError } from "./data-dir/identity.js";
-import { segmentBytes } from "./settings/limits.js";
+import type { Serving } from "./group/serving.js";
+import { handOver } from "./hand-over.js";
 import { tellOfListening } from "./listening-lines.js";
 import type { Logger } from "./log-lines/logger.js";
-import { createMetrics } from "./metrics/metrics.js";
-import { ClientTraffic } from "./metrics/client-traffic.js";
-import type { Timings } from "./base/timings.js";
-import type { NodeOptions } from "./settings/options.js";
-import { PeerTransport } from "./peer/transport.js";
-import type { NodeParts, RunningNode } from "./running-node.js";
-import type { Serving } from "./group/serving.js";
-import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
-import type { NodeStatus } from "./service/status.js";
 import type { Ticker } from "./pace/ticker.js";
+import type { NodeParts, RunningNode } from "./running-node.js";
+import { nodeStatus } from "./service/status.js";
+import type { NodeStatus } from "./service/status.js";
+import { formatHostPort } from "./settings/host-port.js";
+import type { NodeOptions } from "./settings/options.js";
 import { startTicks } from "./ticks.js";
-import { withResolvers } from "./base/with-resolvers.js";
-import { readQuarantine, saveQuarantine } from "./data-dir/quarantine.js";
 
-/** A running node. `startNode` opens the write-ahead log and then creates this object. */
+/** A node's life, from listening to closing or failing. `startNode` opens the write-ahead log and then creates this object. */
 export class Node implements RunningNode {
   readonly name: string;
   readonly ended: Promise<void>;
   readonly #options: NodeOptions;
   readonly #logger: Logger;
   readonly #log: LogWriter;
-  readonly #formation: Formation;
+  readonly #formation: Assembly["formation"];
   readonly #clusterFile: ClusterFile;
-  readonly #transport: PeerTransport;
-  readonly #space: DiskSpace;
-  readonly #authority: Authority;
-  readonly #frontend: Frontend;
+  readonly #transport: Assembly["transport"];
+  readonly #frontend: Assembly["frontend"];
   readonly #timings: Timings;
-  readonly #metrics: ReturnType<typeof createMetrics>;
+  readonly #parts: Assembly;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
   #ticker: Ticker | null = null;
@@ -60,101 +50,27 @@ export class Node implements RunningNode {
     this.#log = log;
     this.#timings = timings;
     this.ended = this.#end.promise;
-    this.#formation = new Formation(options, openRecord(options, log.groups().length > 0), {
-      logFormat: parts.logFormat ?? LOG_FORMAT,
-      onFormed: () => this.#formed(),
-      onMembers: () => this.#membersChanged(),
-      onIdentity: () => this.#transport.greetAgain(),
-      whyNotReplaced: (...asked) => this.#serving?.group.members.whyNotReplaced(...asked) ?? null,
-      onRemoved: () => this.#removed(),
-    });
     this.#clusterFile = new ClusterFile(options, (message) => logger.warn(message));
-    this.#transport = new PeerTransport({
+    const assembly = assemble(
       options,
-      formation: this.#formation,
-      logger,
-      forwarding: () => this.#frontend.forwarding,
-      onRelayed: (...upgrade) => this.#frontend.native.relayed(...upgrade),
-      onFrame: (frame) => {
-        this.#ticker?.heard();
-        if (frame.group === FIRST_GROUP) this.#serving?.group.receive(frame);
-      },
-      onDataMessage: (peer, message) => {
-        if ("poll" in message) this.#frontend.vitals.received(peer, message);
-        else if (message.group === FIRST_GROUP) this.#serving?.group.dataMessage(peer, message);
-      },
-      onConnectionLost: (peer) => {
-        // An idle node ticks rarely. The lost peer may be the leader, so wake the ticker to start an election promptly.
-        if (this.#serving?.group.leads === false) this.#ticker?.wake();
-        this.#serving?.group.happened({ kind: "connectionLost", peer });
-      },
-      onUnreachable: (peer) => this.#serving?.group.happened({ kind: "unreachable", peer }),
-      onRemoved: () => this.#removed(),
-      status: () => this.#serving?.group.status ?? null,
-      recovered: { currentTerm: this.term, lastIndex: log.recovered(FIRST_GROUP)?.lastIndex ?? 0 },
-      onFailed: (error) => this.fail(error),
-    });
-    const traffic = new ClientTraffic();
-    this.#space = new DiskSpace({
-      directory: options.dataDir,
-      segmentBytes: segmentBytes(options),
-      reserveBytes: options.spaceReserveBytes,
-      checkIntervalMs: options.spaceCheckMs,
-      inflightBytes: () => Math.max(this.#frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
-      logger,
-      onFull: () => this.#frontend.admission.spaceLost(),
-      statfs: parts.statfs,
-    });
-    this.#metrics = createMetrics({
-      node: options.name,
-      fsmSyncMode: options.fsmSyncMode,
-      historyKeepMs: options.historyKeepMs,
-      serving: () => this.#serving,
-      clients: () => this.#frontend.address,
-      peers: () => this.#transport.accepted,
-      budget: () => this.#frontend.admission.budget,
-      space: () => this.#space,
-      watches: () => this.#frontend.watches,
-      traffic,
-      timings,
-      proposed: () => this.#frontend.admission.proposed,
-      rangesWaiting: () => this.#frontend.readPath.waiting,
-      tickMs: options.tickMs,
-      nameOf: (id) => this.#formation.member(id)?.name ?? id,
-      failure: () => this.#failure,
-    });
-    this.#authority = new Authority({
-      options,
-      logger,
-      clusterId: () => this.#formation.record.clusterId ?? "",
-      users: () => this.#serving?.data?.replica.users ?? null,
-      serving: () => this.#servingNow(),
-      whyNot: () => this.#whyNot(),
-    });
-    this.#frontend = new Frontend({
-      authority: this.#authority,
-      options,
-      formation: this.#formation,
-      logger,
-      traffic,
-      timings,
-      space: this.#space,
-      group: () => this.#serving?.group ?? null,
-      serving: () => this.#servingNow(),
-      whyNot: () => this.#whyNot(),
-      status: async (hash) => forAnybody(await nodeStatus(this.#statusSource(), hash), this.#authority),
-      peers: this.#transport,
       parts,
-      onPage: httpRoutes({
-        ...this.#statusSource(),
-        authority: this.#authority,
-        metrics: () => this.#metrics.registry,
-        service: () => this.#frontend.service,
+      { logger, log, timings },
+      {
+        serving: () => this.#serving,
+        servingNow: () => this.#servingNow(),
+        ticker: () => this.#ticker,
+        failure: () => this.#failure,
         isStopping: () => this.#closing !== null,
-        linkTo: (name) => this.#transport.linkTo(name),
-      }),
-      onFailed: (error) => this.fail(error),
-    });
+        onFormed: () => this.#formed(),
+        onMembers: () => this.#membersChanged(),
+        onRemoved: () => this.#removed(),
+        onFailed: (error) => this.fail(error),
+      },
+    );
+    this.#formation = assembly.formation;
+    this.#transport = assembly.transport;
+    this.#frontend = assembly.frontend;
+    this.#parts = assembly;
   }
 
   get term(): number {
@@ -163,7 +79,7 @@ export class Node implements RunningNode {
 
   /** @param listensFirst whether to wait for calls of an existing cluster before forming one (R33). */
   async listen(listensFirst: boolean): Promise<void> {
-    await this.#space.watch();
+    await this.#parts.space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
     if (quarantine !== null) {
       // A node whose replica has diverged answers status requests, but does not connect to its peers.
@@ -180,7 +96,7 @@ export class Node implements RunningNode {
       this.#formation.start(listensFirst);
       if (!this.#formation.formed) {
         const known = this.#formation.members.filter(({ serverId }) => serverId !== null).length;
-        this.#logger.info({ known }, this.#whyNot());
+        this.#logger.info({ known }, this.#parts.whyNot());
       }
     }
     this.#transport.connect();
@@ -193,7 +109,7 @@ export class Node implements RunningNode {
   }
 
   status({ hash = true }: { readonly hash?: boolean } = {}): Promise<NodeStatus> {
-    return nodeStatus(this.#statusSource(), hash);
+    return nodeStatus(this.#parts.source, hash);
   }
 
   /** Counts applied writes and linearizable reads. */
@@ -223,20 +139,6 @@ export class Node implements RunningNode {
   /** Returns null if the node has failed or is healing its store, because it must not serve then (W1, S12). */
   #servingNow(): Serving | null {
     return this.#failure === null && this.#serving?.group.healing?.isUnderWay !== true ? this.#serving : null;
-  }
-
-  #whyNot(): string {
-    return whyNotServing(this.#statusSource(), this.#authority);
-  }
-
-  #statusSource() {
-    return {
-      options: this.#options,
-      formation: this.#formation,
-      space: () => this.#space,
-      serving: () => this.#serving,
-      failure: () => this.#failure,
-    };
   }
 
   /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
@@ -277,7 +179,7 @@ export class Node implements RunningNode {
       log: this.#log,
       logger: this.#logger,
       timings: this.#timings,
-      space: this.#space,
+      space: this.#parts.space,
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),
@@ -288,7 +190,7 @@ export class Node implements RunningNode {
       onLeaderChanged: (leader) => {
         this.#ticker?.wake();
         this.#noteCluster(leader !== null);
-        this.#metrics.leaderSeen(leader?.name ?? null);
+        this.#parts.metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
       onApplied: () => this.#applied(),
@@ -313,7 +215,7 @@ export class Node implements RunningNode {
     this.#applied();
     this.#ticker = startTicks(opened.group, {
       transport: this.#transport,
-      space: this.#space,
+      space: this.#parts.space,
       frontend: this.#frontend,
     });
   }
@@ -381,11 +283,11 @@ export class Node implements RunningNode {
     const stopping = { frontend: this.#frontend, transport: this.#transport, electionTimeoutMs, hasFailed };
     if (serving !== null && !hasFailed()) await handOver(serving.group, stopping);
     this.#ticker?.stop();
-    this.#space.close();
+    this.#parts.space.close();
     this.#frontend.admission.close();
     await serving?.group.stop();
     this.#frontend.forwarding.stop();
-    this.#authority.close();
+    this.#parts.authority.close();
     await this.#frontend.close();
     await this.#transport.close();
     await serving?.closeStore({ isClean: !hasFailed() });

@@ -174,7 +174,8 @@ export function decodeHelloAnswer(bytes: Buffer): Welcome | Refusal {
       error: new RaftKvError(code, text(fields[5], "the refusal's message")),
     };
   }
-  if (fields[1] !== true) throw new ProtocolError(`accepted is ${describe(fields[1])}: a boolean is wanted`);
+  if (fields[1] !== true)
+    throw new ProtocolError(`accepted is ${describe(fields[1])}: a boolean is expected`);
   const version = count(fields[2], "the version");
   if (version < PROTOCOL_VERSION_MIN || version > PROTOCOL_VERSION_MAX) {
     throw new ProtocolError(
@@ -196,7 +197,7 @@ export function decodeHelloAnswer(bytes: Buffer): Welcome | Refusal {
 function limitsFromWire(value: unknown): Limits {
   if (!Array.isArray(value) || value.length < LIMITS_IN_ORDER.length) {
     throw new ProtocolError(
-      `the limits are ${describe(value)}: an array of at least ${LIMITS_IN_ORDER.length} is wanted`,
+      `the limits are ${describe(value)}: an array of at least ${LIMITS_IN_ORDER.length} is expected`,
     );
   }
   const fields = value as readonly unknown[];

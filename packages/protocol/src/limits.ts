@@ -84,5 +84,5 @@ export function checkLimits(limits: Limits): Limits {
 
 function atLeastOne(name: keyof Limits, value: number): void {
   if (Number.isSafeInteger(value) && value >= 1) return;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 1 is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 1 is expected`);
 }

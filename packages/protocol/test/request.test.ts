@@ -151,7 +151,7 @@ describe("request frames", () => {
         {
           requestId: 3,
           code: "INVALID_ARGUMENT",
-          message: 'the key is "text": bytes are wanted',
+          message: 'the key is "text": bytes are expected',
           limit: null,
         },
       ]);

@@ -19,7 +19,8 @@ export interface Context extends Output {
 export type Action = () => Promise<number>;
 
 export interface Chosen {
-  action: Action | null;
+  /** Returns the yargs handler of a command. `run` is called after the parser has finished. */
+  runs<Arguments>(run: (context: Context, argv: Arguments) => Promise<number>): (argv: Arguments) => void;
   /** The arguments after `--`. `lock` runs them as a command, and other commands treat them as keys and values. */
   readonly afterDashes: readonly string[];
 }

@@ -1,3 +1,4 @@
+import type { NodeOptions } from "@raftkv/node";
 import { existsSync, readdirSync } from "node:fs";
 import { formatDuration } from "../input/duration.js";
 import { CliError, usageError } from "../base/errors.js";
@@ -18,7 +19,6 @@ import type { ClusterNode, ClusterState } from "../cluster-dir/directory.js";
 import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
 import { withLogStyle } from "./node-environment.js";
 import type { Environment, LogReader } from "./node-environment.js";
-import { tlsOfNodes } from "./own-tls.js";
 import { checkResumed, checkWish, planCluster, wantedPorts } from "./plan.js";
 import type { ClusterWish } from "./plan.js";
 import { requireFreePorts } from "./ports.js";
@@ -28,6 +28,10 @@ import { isRunning, runningNodes, waitUntilGone } from "../cluster-dir/running.j
 import { describeEnd, readNodeOptions, spawnNode } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import { waitUntil } from "../cluster-dir/wait.js";
+import { findTls } from "../connect/tls.js";
+
+/** Empty TLS flags. `cluster start` has no such flags, so its TLS settings come only from environment variables. */
+const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /** A node can take one second to report that it is not ready, so a probe must wait longer than that. */
 const PROBE_TIMEOUT_MS = 1_500;
@@ -287,4 +291,16 @@ export async function startNode(
   }
   const state = await updateCluster(directory, (current) => withNode(current, name, { created: true }));
   return requireNode(state, name);
+}
+
+/** Returns the TLS settings for probing the started nodes, or null. Throws USAGE if a client certificate is missing. */
+function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
+  if (clientCertificates === null) return null;
+  const tls = findTls(NOTHING_TYPED, { env, cwd: process.cwd() });
+  if (clientCertificates.ca !== null && tls?.cert === undefined)
+    throw usageError(
+      "the nodes require a client certificate: set RAFTKV_CERT and RAFTKV_KEY for this command",
+    );
+  // The command recognizes its own nodes by the pid in their status, so it need not verify their certificates.
+  return { ...tls, rejectUnauthorized: false };
 }

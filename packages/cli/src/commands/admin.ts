@@ -176,8 +176,8 @@ async function compact(
   return EXIT.done;
 }
 
-export function adminCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  for (const add of [historyCommand, leasesCommand, resumeExpiryCommand]) add(parser, context, chosen);
+export function adminCommands(parser: Argv, chosen: Chosen): Argv {
+  for (const add of [historyCommand, leasesCommand, resumeExpiryCommand]) add(parser, chosen);
   return parser
     .usage("$0 admin <command>\n\nMaintenance and disaster recovery.")
     .command(
@@ -188,9 +188,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
           "$0 admin checkpoint",
           "before a planned shutdown, or to free log space",
         ),
-      (argv) => {
-        chosen.action = () => checkpoint(context, argv);
-      },
+      chosen.runs(checkpoint),
     )
     .command(
       "compact <revision>",
@@ -203,9 +201,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
             describe: "the oldest revision to keep",
           })
           .example("$0 admin compact 1000", "reads and watches of revisions below 1000 will fail"),
-      (argv) => {
-        chosen.action = () => compact(context, argv);
-      },
+      chosen.runs(compact),
     )
     .command(
       "hash",
@@ -218,9 +214,7 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
           .example("$0 admin hash", "equal hashes at the same index mean equal state")
           .example("$0 admin hash --revision 1000", "compare the keys at one revision, while writes continue")
           .example("$0 admin hash --json", "an array with one object per node"),
-      (argv) => {
-        chosen.action = () => hash(context, argv);
-      },
+      chosen.runs(hash),
     )
     .command(
       "force-new-cluster",
@@ -238,13 +232,11 @@ export function adminCommands(parser: Argv, context: Context, chosen: Chosen): A
             "$0 admin force-new-cluster --data-dir /var/lib/raftkv --yes",
             "then start the node as usual",
           ),
-      (argv) => {
-        chosen.action = async () => {
-          // The import is lazy because force-new-cluster.ts loads the node package, which no other admin command needs.
-          const { forceCluster } = await import("./admin/force-new-cluster.js");
-          return forceCluster(context, argv);
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        // The import is lazy because force-new-cluster.ts loads the node package, which no other admin command needs.
+        const { forceCluster } = await import("./admin/force-new-cluster.js");
+        return forceCluster(context, argv);
+      }),
     )
     .demandCommand(
       1,

@@ -80,7 +80,7 @@ async function stop(context: Context, directory: string, limitMs: number, json: 
 
 const NODE = { type: "string", demandOption: true, describe: "the node's name, such as n1" } as const;
 
-export function clusterCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function clusterCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 cluster <command>\n\nManages a cluster of node processes on this machine.")
     .command(
@@ -128,21 +128,20 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
             "$0 cluster start --nodes 5 --dir /tmp/five --client-port 7601 --peer-port 7701",
             "a second cluster",
           ),
-      (argv) => {
-        chosen.action = () =>
-          runCluster(context, {
-            directory: absolute(context, argv.dir),
-            wish: {
-              nodes: optionalNumber("--nodes", argv.nodes),
-              clientPort: optionalNumber("--client-port", argv.clientPort),
-              peerPort: optionalNumber("--peer-port", argv.peerPort),
-              settings: { console: argv.console, consoleHosts: argv.consoleHosts },
-            },
-            detach: argv.detach,
-            json: argv.json,
-            timeoutMs: parseDuration("--timeout", argv.timeout),
-          });
-      },
+      chosen.runs((context, argv) =>
+        runCluster(context, {
+          directory: absolute(context, argv.dir),
+          wish: {
+            nodes: optionalNumber("--nodes", argv.nodes),
+            clientPort: optionalNumber("--client-port", argv.clientPort),
+            peerPort: optionalNumber("--peer-port", argv.peerPort),
+            settings: { console: argv.console, consoleHosts: argv.consoleHosts },
+          },
+          detach: argv.detach,
+          json: argv.json,
+          timeoutMs: parseDuration("--timeout", argv.timeout),
+        }),
+      ),
     )
     .command(
       "status",
@@ -155,9 +154,7 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
             "$0 cluster status --json",
             "an array with each node's name, pid, client, peer and running",
           ),
-      (argv) => {
-        chosen.action = () => status(context, existing(context, argv.dir), argv.json);
-      },
+      chosen.runs((context, argv) => status(context, existing(context, argv.dir), argv.json)),
     )
     .command(
       "stop",
@@ -168,10 +165,9 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
           .option("timeout", timeoutOption("30s", "how long to wait before killing a node"))
           .option("json", jsonOption)
           .example("$0 cluster stop", "keeps the data; `cluster start` resumes the cluster"),
-      (argv) => {
-        chosen.action = () =>
-          stop(context, existing(context, argv.dir), parseDuration("--timeout", argv.timeout), argv.json);
-      },
+      chosen.runs((context, argv) =>
+        stop(context, existing(context, argv.dir), parseDuration("--timeout", argv.timeout), argv.json),
+      ),
     )
     .command(
       "kill <node>",
@@ -189,16 +185,14 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
           .option("json", jsonOption)
           .example("$0 cluster kill n2", "simulate a crash, and wait for the process to exit")
           .example("$0 cluster kill n2 --signal SIGSTOP", "pause the node; SIGCONT resumes it"),
-      (argv) => {
-        chosen.action = async () => {
-          const name = unescapeText(argv.node);
-          const signal = parseSignal(unescapeText(argv.signal));
-          const pid = await killNode(existing(context, argv.dir), name, signal);
-          if (argv.json) sayJson(context, { name, pid, signal });
-          else say(context, `sent ${signal} to ${name}, pid ${pid}`);
-          return EXIT.done;
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const name = unescapeText(argv.node);
+        const signal = parseSignal(unescapeText(argv.signal));
+        const pid = await killNode(existing(context, argv.dir), name, signal);
+        if (argv.json) sayJson(context, { name, pid, signal });
+        else say(context, `sent ${signal} to ${name}, pid ${pid}`);
+        return EXIT.done;
+      }),
     )
     .command(
       "start-node <node>",
@@ -210,19 +204,17 @@ export function clusterCommands(parser: Argv, context: Context, chosen: Chosen):
           .option("timeout", timeoutOption("30s", "how long to wait for startup progress"))
           .option("json", jsonOption)
           .example("$0 cluster start-node n2", "after `cluster kill n2`"),
-      (argv) => {
-        chosen.action = async () => {
-          const limitMs = parseDuration("--timeout", argv.timeout);
-          const name = unescapeText(argv.node);
-          const tell = throttled((line) => void context.err.write(`${line}\n`));
-          const directory = existing(context, argv.dir);
-          const reader = argv.json ? "program" : "person";
-          const { pid, client } = await startNode(directory, name, limitMs, context.env, tell, reader);
-          if (argv.json) sayJson(context, { name, pid, client });
-          else say(context, `${name} listens on ${client}, pid ${pid}`);
-          return EXIT.done;
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const limitMs = parseDuration("--timeout", argv.timeout);
+        const name = unescapeText(argv.node);
+        const tell = throttled((line) => void context.err.write(`${line}\n`));
+        const directory = existing(context, argv.dir);
+        const reader = argv.json ? "program" : "person";
+        const { pid, client } = await startNode(directory, name, limitMs, context.env, tell, reader);
+        if (argv.json) sayJson(context, { name, pid, client });
+        else say(context, `${name} listens on ${client}, pid ${pid}`);
+        return EXIT.done;
+      }),
     )
     .demandCommand(1, "cluster needs a command: start, status, stop, kill or start-node");
 }

@@ -74,7 +74,7 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function electCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function electCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -91,8 +91,6 @@ export function electCommand(parser: Argv, context: Context, chosen: Chosen, hea
         )
         .example("$0 elect scheduler 10.0.0.7:9000", "wait to be elected, then lead until Ctrl-C")
         .example("$0 elect scheduler --listen", "follow the current leader"),
-    (argv) => {
-      chosen.action = () => run(context, argv);
-    },
+    chosen.runs(run),
   );
 }

@@ -67,7 +67,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function exportCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function exportCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -86,8 +86,6 @@ export function exportCommand(parser: Argv, context: Context, chosen: Chosen, he
         )
         .example("$0 export > all.jsonl", "export all keys, without blocking writes")
         .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix"),
-    (argv) => {
-      chosen.action = () => run(context, argv);
-    },
+    chosen.runs(run),
   );
 }

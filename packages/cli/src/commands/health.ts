@@ -82,7 +82,7 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   throw new CliError("UNAVAILABLE", EXIT.unavailable, `no node answers${hint === null ? "" : `; ${hint}`}`);
 }
 
-export function healthCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function healthCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -93,8 +93,6 @@ export function healthCommand(parser: Argv, context: Context, chosen: Chosen, he
         )
         .example("$0 health", "one row per node")
         .example("$0 health --endpoints 127.0.0.1:7401 --json", "check all members through one address"),
-    (argv) => {
-      chosen.action = () => run(context, argv);
-    },
+    chosen.runs(run),
   );
 }

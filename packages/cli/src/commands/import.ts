@@ -125,7 +125,7 @@ async function importLines(
   return EXIT.done;
 }
 
-export function importCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function importCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -148,8 +148,6 @@ export function importCommand(parser: Argv, context: Context, chosen: Chosen, he
           "copy an etcd cluster and follow its changes until Ctrl-C",
         )
         .example("$0 import --from-etcd 10.0.0.1:2379 --from-prefix /service/", "copy one prefix only"),
-    (argv) => {
-      chosen.action = () => run(context, argv);
-    },
+    chosen.runs(run),
   );
 }

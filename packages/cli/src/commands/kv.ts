@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../base/context.js";
+import type { Chosen } from "../base/context.js";
 import { delCommand } from "./kv/del.js";
 import { getCommand } from "./kv/get.js";
 import { incrCommand } from "./kv/incr.js";
@@ -8,9 +8,9 @@ import { rangeCommand } from "./kv/range.js";
 import { txnCommand } from "./kv/txn.js";
 import { watchCommand } from "./kv/watch.js";
 
-export function kvCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function kvCommands(parser: Argv, chosen: Chosen): Argv {
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
-  for (const command of commands) built = command(built, context, chosen);
+  for (const command of commands) built = command(built, chosen);
   return built.demandCommand(1, "kv needs a command: put, get, del, incr, range, watch or txn");
 }

@@ -21,7 +21,7 @@ async function transfer(
   return EXIT.done;
 }
 
-export function leaderCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function leaderCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 leader <command>\n\nManages the cluster's Raft leader.")
     .command(
@@ -31,9 +31,7 @@ export function leaderCommands(parser: Argv, context: Context, chosen: Chosen): 
         clusterOptions(command)
           .option("to", textOption("the member that should become leader", "chosen by the leader"))
           .example("$0 leader transfer --to n2", "before maintenance on the leader's machine"),
-      (argv) => {
-        chosen.action = () => transfer(context, argv);
-      },
+      chosen.runs(transfer),
     )
     .demandCommand(1, "leader needs a command: transfer");
 }

@@ -99,7 +99,7 @@ async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function leaseCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 lease <command>\n\nManages leases. When a lease expires, its keys are deleted.")
     .command(
@@ -117,9 +117,7 @@ export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): A
             "LEASE=$($0 lease grant 30s); $0 kv put me here --lease $LEASE",
             "put a key that expires with the lease",
           ),
-      (argv) => {
-        chosen.action = () => grant(context, argv);
-      },
+      chosen.runs(grant),
     )
     .command(
       "revoke <id>",
@@ -128,9 +126,7 @@ export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): A
         clusterOptions(command)
           .positional("id", ID)
           .example("$0 lease revoke 42", "works even while a client keeps the lease alive"),
-      (argv) => {
-        chosen.action = () => revoke(context, argv);
-      },
+      chosen.runs(revoke),
     )
     .command(
       "keep-alive <id>",
@@ -141,9 +137,7 @@ export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): A
           .option("once", flagOption("renew once and exit"))
           .example("$0 lease keep-alive 42", "exits with an error if the lease is lost")
           .example("$0 lease keep-alive 42 --once", "reset the lease to its full time to live"),
-      (argv) => {
-        chosen.action = () => keepAlive(context, argv);
-      },
+      chosen.runs(keepAlive),
     )
     .command(
       "ttl <id>",
@@ -153,17 +147,13 @@ export function leaseCommands(parser: Argv, context: Context, chosen: Chosen): A
           .positional("id", ID)
           .option("key-encoding", encodingOption("keys"))
           .example("$0 lease ttl 42 --json", "the same as JSON"),
-      (argv) => {
-        chosen.action = () => ttl(context, argv);
-      },
+      chosen.runs(ttl),
     )
     .command(
       "list",
       "list all leases",
       (command) => clusterOptions(command).example("$0 lease list", "one row per lease"),
-      (argv) => {
-        chosen.action = () => list(context, argv);
-      },
+      chosen.runs(list),
     )
     .demandCommand(1, "lease needs a command: grant, revoke, keep-alive, ttl or list");
 }

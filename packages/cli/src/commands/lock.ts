@@ -62,7 +62,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   });
 }
 
-export function lockCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function lockCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -89,8 +89,6 @@ export function lockCommand(parser: Argv, context: Context, chosen: Chosen, head
           "$0 lock nightly --no-wait -- ./nightly.sh",
           "skip the job if another machine is running it",
         ),
-    (argv) => {
-      chosen.action = () => run(context, argv, chosen.afterDashes);
-    },
+    chosen.runs((context, argv) => run(context, argv, chosen.afterDashes)),
   );
 }

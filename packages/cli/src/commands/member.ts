@@ -161,7 +161,7 @@ function replace(context: Context, argv: MemberArguments): Promise<ExitCode> {
   return change(context, argv, (client, timeoutMs) => client.members.replace(name, { timeoutMs }), next);
 }
 
-export function memberCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function memberCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 member <command>\n\nChanges the membership of a running cluster.")
     .command(
@@ -176,9 +176,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
             describe: "linearizable asks the leader; serializable works without a majority",
           })
           .example("$0 member list", "one row per member"),
-      (argv) => {
-        chosen.action = () => list(context, argv);
-      },
+      chosen.runs(list),
     )
     .command(
       "add <name>",
@@ -193,9 +191,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
             "The new node starts as a learner, and becomes a voter automatically once it has nearly caught up.",
           )
           .example("$0 member add n4 --peer 10.0.0.4:7501", "also prints the command that starts the node"),
-      (argv) => {
-        chosen.action = () => add(context, argv);
-      },
+      chosen.runs(add),
     )
     .command(
       "promote <name>",
@@ -205,9 +201,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
           .positional("name", NAME)
           .option("force", force())
           .example("$0 member promote n4", "n4 then counts towards the majority"),
-      (argv) => {
-        chosen.action = () => promote(context, argv);
-      },
+      chosen.runs(promote),
     )
     .command(
       "update <name>",
@@ -217,9 +211,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
           .positional("name", NAME)
           .option("peer", peer())
           .example("$0 member update n2 --peer 10.0.0.9:7501", "then restart n2 with that address"),
-      (argv) => {
-        chosen.action = () => update(context, argv);
-      },
+      chosen.runs(update),
     )
     .command(
       "remove <name>",
@@ -229,9 +221,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
           .positional("name", NAME)
           .option("force", force())
           .example("$0 member remove n2", "the node then exits by itself"),
-      (argv) => {
-        chosen.action = () => remove(context, argv);
-      },
+      chosen.runs(remove),
     )
     .command(
       "replace <name>",
@@ -243,9 +233,7 @@ export function memberCommands(parser: Argv, context: Context, chosen: Chosen): 
             "The new node keeps the name and address, and gets the vote once it has nearly caught up.",
           )
           .example("$0 member replace n3", "then start n3 with an empty directory"),
-      (argv) => {
-        chosen.action = () => replace(context, argv);
-      },
+      chosen.runs(replace),
     )
     .demandCommand(1, "member needs a command: list, add, promote, update, remove or replace");
 }

@@ -160,7 +160,7 @@ export function plainStart(context: Context, words: readonly string[]): Action |
   return startAction(context, argv);
 }
 
-export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function nodeCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 node <command>\n\nRuns one node in this process.")
     .command(
@@ -188,9 +188,7 @@ export function nodeCommands(parser: Argv, context: Context, chosen: Chosen): Ar
             "$0 node start --config /etc/raftkv/n1.yaml --check",
             "check a config file without starting the node",
           ),
-      (argv) => {
-        chosen.action = startAction(context, argv);
-      },
+      chosen.runs((context, argv) => startAction(context, argv)()),
     )
     .demandCommand(1, "node needs a command: start");
 }

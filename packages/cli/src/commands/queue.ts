@@ -199,7 +199,7 @@ async function purge(
   return EXIT.done;
 }
 
-export function queueCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function queueCommands(parser: Argv, chosen: Chosen): Argv {
   const common = <T>(command: Argv<T>) =>
     clusterOptions(command, "the time limit for each request").option(
       "namespace",
@@ -213,7 +213,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
       "list",
       "list the queues, with the number of jobs in each state",
       (command) => common(command).example("$0 queue list", "one row per queue"),
-      (argv) => void (chosen.action = () => list(context, argv)),
+      chosen.runs(list),
     )
     .command(
       "show <name>",
@@ -222,7 +222,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
         named(command)
           .option("limit", textOption("the maximum number of dead jobs", "20"))
           .example("$0 queue show mail --json", "with the whole data and error of each dead job"),
-      (argv) => void (chosen.action = () => show(context, argv)),
+      chosen.runs(show),
     )
     .command(
       "add <name> [data]",
@@ -238,7 +238,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
           .option("attempts", textOption("the number of attempts before the job is dead", "5"))
           .option("backoff", textOption("the pause after the first failure, which then doubles", "1s"))
           .example(`$0 queue add mail '{"to":"ann"}' --delay 10m`, "a job that is due in ten minutes"),
-      (argv) => void (chosen.action = () => add(context, argv)),
+      chosen.runs(add),
     )
     .command(
       "retry <name> [id]",
@@ -248,7 +248,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
           .positional("id", { type: "string", describe: "the id that `queue show` prints" })
           .option("all", flagOption("retry all dead jobs"))
           .example("$0 queue retry mail --all", "after the cause of the failures is fixed"),
-      (argv) => void (chosen.action = () => retry(context, argv)),
+      chosen.runs(retry),
     )
     .command(
       "purge <name>",
@@ -258,7 +258,7 @@ export function queueCommands(parser: Argv, context: Context, chosen: Chosen): A
           .option("all", flagOption("remove waiting, delayed and active jobs too"))
           .option("yes", flagOption("remove the jobs; without this, only count them"))
           .example("$0 queue purge mail --yes", "remove the dead jobs"),
-      (argv) => void (chosen.action = () => purge(context, argv)),
+      chosen.runs(purge),
     )
     .demandCommand(1, "queue needs a command: list, show, add, retry or purge");
 }

@@ -1,12 +1,12 @@
 import type { Argv } from "yargs";
 import { shownBytes } from "../input/byte-text.js";
 import { withClient } from "../connect/cluster-request.js";
-import type { Chosen, Context } from "../base/context.js";
+import type { Chosen } from "../base/context.js";
 import { EXIT } from "../base/exit-codes.js";
 import { bytesFields, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption } from "../input/shared-options.js";
 
-export function routesCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function routesCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 routes <command>\n\nShows which Raft group holds each key range.")
     .command(
@@ -16,33 +16,31 @@ export function routesCommands(parser: Argv, context: Context, chosen: Chosen): 
         clusterOptions(command)
           .option("key-encoding", encodingOption("keys"))
           .example("$0 routes list", "one row per route; a route without an end is unbounded"),
-      (argv) => {
-        chosen.action = async () => {
-          const { routes, version } = await withClient(context, argv, (client, timeoutMs) =>
-            client.catalog({ timeoutMs }),
-          );
-          if (argv.json) {
-            const rows = routes.map(({ routeId, start, end, groupId, version: routeVersion }) => ({
-              routeId,
-              ...bytesFields("start", start),
-              ...(end === null ? { end: null, endBase64: null } : bytesFields("end", end)),
-              groupId,
-              version: routeVersion,
-            }));
-            sayJson(context, { version, routes: rows });
-            return EXIT.done;
-          }
-          const cells = routes.map((route) => [
-            route.routeId,
-            shownBytes(route.start, argv.keyEncoding),
-            route.end === null ? null : shownBytes(route.end, argv.keyEncoding),
-            route.groupId,
-            route.version,
-          ]);
-          await sayTable(context, ["route", "start", "end", "group", "version"], cells);
+      chosen.runs(async (context, argv) => {
+        const { routes, version } = await withClient(context, argv, (client, timeoutMs) =>
+          client.catalog({ timeoutMs }),
+        );
+        if (argv.json) {
+          const rows = routes.map(({ routeId, start, end, groupId, version: routeVersion }) => ({
+            routeId,
+            ...bytesFields("start", start),
+            ...(end === null ? { end: null, endBase64: null } : bytesFields("end", end)),
+            groupId,
+            version: routeVersion,
+          }));
+          sayJson(context, { version, routes: rows });
           return EXIT.done;
-        };
-      },
+        }
+        const cells = routes.map((route) => [
+          route.routeId,
+          shownBytes(route.start, argv.keyEncoding),
+          route.end === null ? null : shownBytes(route.end, argv.keyEncoding),
+          route.groupId,
+          route.version,
+        ]);
+        await sayTable(context, ["route", "start", "end", "group", "version"], cells);
+        return EXIT.done;
+      }),
     )
     .demandCommand(1, "routes needs a command: list");
 }

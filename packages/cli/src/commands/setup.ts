@@ -157,14 +157,13 @@ const extraHostsOption = {
   global: false,
 } as const;
 
-export function setupCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
-  const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void => {
-    chosen.action = async () => {
+export function setupCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+  const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
+    chosen.runs(async (context) => {
       const job = jobOf(context, argv, work === forCluster ? 1 : 2);
       await report(context, job, argv.json, await work(job));
       return EXIT.done;
-    };
-  };
+    })(argv);
   const subcommands = (setup: Argv): Argv =>
     setup
       .command(
@@ -203,9 +202,7 @@ export function setupCommand(parser: Argv, context: Context, chosen: Chosen, hea
               "$0 setup refresh",
               "after the members were changed without this directory's client folder",
             ),
-        (argv) => {
-          chosen.action = () => refresh(context, argv);
-        },
+        chosen.runs(refresh),
       );
   return parser.command(
     heading.usage,

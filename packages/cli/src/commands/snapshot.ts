@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../base/context.js";
+import type { Chosen } from "../base/context.js";
 import {
   endpointOptions,
   flagOption,
@@ -17,7 +17,7 @@ const fileOption = {
   describe: "a saved snapshot, plain or in gzip; - for standard input",
 } as const;
 
-export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function snapshotCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 snapshot <command>\n\nBacks up a whole cluster to one file, and restores it.")
     .command(
@@ -50,9 +50,7 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
             "$0 snapshot save backup.snap --endpoints 127.0.0.1:7402 --force",
             "save from a specific node",
           ),
-      (argv) => {
-        chosen.action = () => save(context, argv);
-      },
+      chosen.runs(save),
     )
     .command(
       "inspect <file>",
@@ -65,9 +63,7 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
             "Exits with 0 if the snapshot is intact. If it is damaged, prints the offset and exits with 1.",
           )
           .example("$0 snapshot inspect backup.snap", "show its index, revision, key count and hashes"),
-      (argv) => {
-        chosen.action = () => inspect(context, argv);
-      },
+      chosen.runs(inspect),
     )
     .command(
       "restore <file>",
@@ -116,9 +112,7 @@ export function snapshotCommands(parser: Argv, context: Context, chosen: Chosen)
             "$0 snapshot restore backup.snap --name n1 --data-dir /var/lib/raftkv --initial-cluster n1=10.0.0.1:7501,n2=10.0.0.2:7501,n3=10.0.0.3:7501",
             "the same, without a settings file",
           ),
-      (argv) => {
-        chosen.action = () => restore(context, argv);
-      },
+      chosen.runs(restore),
     )
     .demandCommand(1, "snapshot needs a command: save, inspect or restore");
 }

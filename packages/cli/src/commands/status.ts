@@ -82,7 +82,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
   };
 }
 
-export function statusCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function statusCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -94,28 +94,26 @@ export function statusCommand(parser: Argv, context: Context, chosen: Chosen, he
         .example("$0 status", "equal hashes at the same revision mean equal data")
         .example("$0 status --endpoints 127.0.0.1:7401", "one address is enough to see every member")
         .example("$0 status --json", "an array with one object per node"),
-    (argv) => {
-      chosen.action = async (): Promise<ExitCode> => {
-        const timeoutMs = parseDuration("--timeout", argv.timeout);
-        const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
-        const wanted = namedCluster(argv, context.env);
-        const tls = findTls(argv, context);
-        const login = await findLogin(argv, context);
-        const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls, login });
-        requireAccess(rows);
-        if (argv.json) sayJson(context, rows.map(json));
-        else {
-          await sayRows(context, rows);
-          for (const { name, endpoint, reason } of rows)
-            if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
-          for (const line of warningsOf(rows)) context.err.write(`${line}\n`);
-        }
-        requireOneCluster(rows, wanted);
-        if (rows.some((row) => row.reachable)) return EXIT.done;
-        const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-        const message = `no node answers${hint === null ? "" : `; ${hint}`}`;
-        throw new CliError("UNAVAILABLE", EXIT.unavailable, message);
-      };
-    },
+    chosen.runs(async (context, argv): Promise<ExitCode> => {
+      const timeoutMs = parseDuration("--timeout", argv.timeout);
+      const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
+      const wanted = namedCluster(argv, context.env);
+      const tls = findTls(argv, context);
+      const login = await findLogin(argv, context);
+      const rows = await readNodeRows(endpoints, { timeoutMs, hash: argv.hash || "quick", tls, login });
+      requireAccess(rows);
+      if (argv.json) sayJson(context, rows.map(json));
+      else {
+        await sayRows(context, rows);
+        for (const { name, endpoint, reason } of rows)
+          if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
+        for (const line of warningsOf(rows)) context.err.write(`${line}\n`);
+      }
+      requireOneCluster(rows, wanted);
+      if (rows.some((row) => row.reachable)) return EXIT.done;
+      const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
+      const message = `no node answers${hint === null ? "" : `; ${hint}`}`;
+      throw new CliError("UNAVAILABLE", EXIT.unavailable, message);
+    }),
   );
 }

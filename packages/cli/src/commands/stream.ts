@@ -1,5 +1,5 @@
 import type { Argv } from "yargs";
-import type { Chosen, Context } from "../base/context.js";
+import type { Chosen } from "../base/context.js";
 import { appendCommand } from "./stream/append.js";
 import { deleteCommand, fenceCommand, trimCommand } from "./stream/change.js";
 import { createCommand } from "./stream/create.js";
@@ -19,9 +19,9 @@ const COMMANDS = [
   serveCommand,
 ];
 
-export function streamCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function streamCommands(parser: Argv, chosen: Chosen): Argv {
   let built = parser.usage("$0 stream <command>\n\nA stream is an ordered list of records, numbered from 0.");
-  for (const command of COMMANDS) built = command(built, context, chosen);
+  for (const command of COMMANDS) built = command(built, chosen);
   return built.demandCommand(
     1,
     "stream needs a command: append, read, list, info, create, trim, fence, delete or serve",

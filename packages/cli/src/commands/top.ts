@@ -133,7 +133,7 @@ function aborted(signal: AbortSignal): Promise<null> {
   });
 }
 
-export function topCommand(parser: Argv, context: Context, chosen: Chosen, heading: Heading): Argv {
+export function topCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,
@@ -149,8 +149,6 @@ export function topCommand(parser: Argv, context: Context, chosen: Chosen, headi
         .example("$0 top", "a live view of every member")
         .example("$0 top --once --interval 5s", "averages over five seconds, printed once")
         .example("$0 top --json | jq .writesPerSecond", "one number per second"),
-    (argv) => {
-      chosen.action = () => run(context, argv);
-    },
+    chosen.runs(run),
   );
 }

@@ -138,8 +138,8 @@ async function dump(context: Context, dir: string, from: number, json: boolean):
   return EXIT.done;
 }
 
-function position(shielded: string): number {
-  const text = unescapeText(shielded);
+function position(escaped: string): number {
+  const text = unescapeText(escaped);
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
   throw usageError(`--from is "${text}", but must be a position: a whole number of at least 1`);
@@ -153,7 +153,7 @@ const dirOption = {
 const READ_ONLY_NOTE =
   "It only reads and takes no lock, so it can run while the node does, and shows the log as of one moment.";
 
-export function walCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function walCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage(`$0 wal <command>\n\nInspects a node's write-ahead log on this machine. ${READ_ONLY_NOTE}`)
     .command(
@@ -167,14 +167,12 @@ export function walCommands(parser: Argv, context: Context, chosen: Chosen): Arg
             `${READ_ONLY_NOTE} Exits with 0 if the log is intact or has only a torn tail. If it is damaged, prints the file and offset and exits with 1.`,
           )
           .example("$0 wal verify .raftkv/n1", "the log of node n1"),
-      (argv) => {
-        chosen.action = async () => {
-          const inspection = await read(context, { dir: argv.dir });
-          if (argv.json) sayJson(context, inspection);
-          else for (const text of verdict(inspection)) say(context, text);
-          return EXIT.done;
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const inspection = await read(context, { dir: argv.dir });
+        if (argv.json) sayJson(context, inspection);
+        else for (const text of verdict(inspection)) say(context, text);
+        return EXIT.done;
+      }),
     )
     .command(
       "dump <dir>",
@@ -197,10 +195,9 @@ export function walCommands(parser: Argv, context: Context, chosen: Chosen): Arg
             "one line per record: file, offset, length, position, …",
           )
           .example("$0 wal dump .raftkv/n1/wal --json", "the same as JSON"),
-      (argv) => {
-        chosen.action = () =>
-          dump(context, argv.dir, argv.from === undefined ? 0 : position(argv.from), argv.json);
-      },
+      chosen.runs((context, argv) =>
+        dump(context, argv.dir, argv.from === undefined ? 0 : position(argv.from), argv.json),
+      ),
     )
     .demandCommand(1, "wal needs a command: verify or dump");
 }

@@ -1,7 +1,7 @@
 import { dirname, resolve } from "node:path";
 import { parseEndpointList } from "@raftkv/client/endpoints";
 import { unescapeText } from "../input/arguments.js";
-import { clusterIdIn } from "../cluster-dir/cluster-id.js";
+import { clusterIdIn } from "../cluster-dir/directory.js";
 import { findCluster, readCluster, requireCluster } from "../cluster-dir/directory.js";
 import { runningNodes } from "../cluster-dir/running.js";
 import { usageError } from "../base/errors.js";

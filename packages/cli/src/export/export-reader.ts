@@ -2,10 +2,13 @@ import { LINE_FIELDS, parseExportLine } from "./export-format.js";
 import type { FurtherCounts } from "./export-format.js";
 import { badLine, fieldsOf } from "./line-fields.js";
 import type { RecordLine, StreamLine } from "./stream-lines.js";
-import { UnknownFields } from "./unknown-fields.js";
 import { linesOf } from "../input/json-lines.js";
 import { counted } from "../input/numbers.js";
 import { SeenKeys } from "../input/seen-keys.js";
+import type { Fields } from "./line-fields.js";
+
+/** The warnings are capped, so that a file from another program does not flood the terminal. */
+const NAMED_MAX = 20;
 
 /** The most warnings about repeated keys. Without a limit, a file pasted twice would flood the terminal. */
 const REPEATS_NAMED = 10;
@@ -119,5 +122,25 @@ export class ExportReader {
     if (this.#repeats <= REPEATS_NAMED)
       this.#warn(`line ${number} has the same key as line ${before}: the later value wins`);
     return true;
+  }
+}
+
+/** Warns once about each unknown field. It is not an error, because raftkv 0.1.0 and 0.2.0 accept unknown fields. */
+class UnknownFields {
+  readonly #warn: (text: string) => void;
+  readonly #warned = new Set<string>();
+
+  constructor(warn: (text: string) => void) {
+    this.#warn = warn;
+  }
+
+  check(fields: Fields, known: readonly string[], line: number): void {
+    for (const name in fields) {
+      if (known.includes(name) || this.#warned.has(name) || this.#warned.size > NAMED_MAX) continue;
+      this.#warned.add(name);
+      const ignored = `line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`;
+      if (this.#warned.size > NAMED_MAX) this.#warn(`further fields are ignored from line ${line} on`);
+      else this.#warn(`${ignored}: the known fields are ${known.join(", ")}`);
+    }
   }
 }

@@ -72,8 +72,8 @@ const COMMAND_WORDS = 2;
  * Escapes the positional arguments that yargs would misread: negative numbers, a lone `-`, reserved words, and words
  * with a leading dash after `--`. `unescapeText` and `bytesOf` reverse the escaping.
  */
-export function shieldPositionals(args: readonly string[]): string[] {
-  const shielded: string[] = [];
+export function escapePositionals(args: readonly string[]): string[] {
+  const escaped: string[] = [];
   let onlyPositionals = false;
   for (const [index, arg] of args.entries()) {
     if (arg === "--" && !onlyPositionals) {
@@ -83,9 +83,9 @@ export function shieldPositionals(args: readonly string[]): string[] {
     const isOption = arg.startsWith("-") && arg !== "-" && !/^-\.?\d/.test(arg);
     const isHazard = HAZARDS.has(arg) && (index >= COMMAND_WORDS || onlyPositionals);
     const opaque = isHazard || (arg.startsWith("-") && (onlyPositionals || !isOption));
-    shielded.push(opaque ? escapeByte(arg.charCodeAt(0)) + arg.slice(1) : arg);
+    escaped.push(opaque ? escapeByte(arg.charCodeAt(0)) + arg.slice(1) : arg);
   }
-  return shielded;
+  return escaped;
 }
 
 /** Returns the exact bytes of an escaped argument. */

@@ -23,14 +23,14 @@ export function decodeBytes(what: string, text: string, encoding: Exclude<Encodi
   throw usageError(`${what} is "${shown}", but must be ${encoding}: ${example}`);
 }
 
-export function argumentBytes(what: string, shielded: string, encoding: Encoding): Buffer {
-  if (encoding === "raw") return bytesOf(shielded);
-  return decodeBytes(what, unescapeText(shielded), encoding);
+export function argumentBytes(what: string, escaped: string, encoding: Encoding): Buffer {
+  if (encoding === "raw") return bytesOf(escaped);
+  return decodeBytes(what, unescapeText(escaped), encoding);
 }
 
 /** Returns an argument as text. @throws {CliError} USAGE if it is not valid UTF-8. */
-export function textArgument(what: string, shielded: string): string {
-  const text = textOf(bytesOf(shielded));
+export function textArgument(what: string, escaped: string): string {
+  const text = textOf(bytesOf(escaped));
   if (text === null) throw usageError(`${what} is not UTF-8 text`);
   return text;
 }

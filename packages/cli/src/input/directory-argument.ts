@@ -6,8 +6,8 @@ import { usageError } from "../base/errors.js";
 type World = Pick<Context, "cwd" | "env">;
 
 /** Resolves a directory argument. An empty one is rejected, so an unset `"$DIR"` never means the working directory. */
-export function directoryArgument(world: World, name: string, shielded: string): string {
-  const path = asUsage(() => directoryPath({ setting: name, text: unescapeText(shielded) }, world));
+export function directoryArgument(world: World, name: string, escaped: string): string {
+  const path = asUsage(() => directoryPath({ setting: name, text: unescapeText(escaped) }, world));
   demandMounted(path);
   return path;
 }

@@ -40,10 +40,10 @@ export class BrokenGzipError extends CliError {
  */
 export async function openInput(
   context: Context,
-  shielded: string,
+  escaped: string,
   standardInput: () => Readable = () => context.input,
 ): Promise<NamedInput> {
-  const file = unescapeText(shielded);
+  const file = unescapeText(escaped);
   const name = isStandardInput(file) ? "standard input" : file;
   const { path, source } = isStandardInput(file)
     ? { path: null, source: standardInput() }

@@ -2,8 +2,8 @@ import { unescapeText } from "./arguments.js";
 import { usageError } from "../base/errors.js";
 
 /** Parses a decimal integer of at least `min`. @throws {CliError} USAGE. */
-export function wholeNumber(option: string, shielded: string, min = 0): number {
-  const text = unescapeText(shielded);
+export function wholeNumber(option: string, escaped: string, min = 0): number {
+  const text = unescapeText(escaped);
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
   const allowed = min === 0 ? "a whole number" : `a whole number of at least ${min}`;

@@ -19,14 +19,14 @@ import { isStandardInput } from "./standard-input.js";
  */
 export async function withSnapshotFile<T>(
   context: Context,
-  shielded: string,
+  escaped: string,
   body: (path: string, isCopy: boolean) => Promise<T>,
 ): Promise<T> {
-  if (isStandardInput(unescapeText(shielded)) && (context.input as { isTTY?: boolean }).isTTY === true)
+  if (isStandardInput(unescapeText(escaped)) && (context.input as { isTTY?: boolean }).isTTY === true)
     throw usageError("standard input is a terminal: pipe a snapshot into the command, or name a file");
   let input: NamedInput | null = null;
   try {
-    input = await openInput(context, shielded);
+    input = await openInput(context, escaped);
     const { kind, name, plainPath } = input;
     // Binary data of no known kind may be a snapshot with a damaged head, which the verification reports.
     if (kind !== null && kind.id !== "snapshot" && kind.id !== "binary")

@@ -13,8 +13,8 @@ export function marginOption(what: string) {
   } as const;
 }
 
-export function marginOf(shielded: string): number {
-  const percent = wholeNumber("--margin", shielded, 1);
+export function marginOf(escaped: string): number {
+  const percent = wholeNumber("--margin", escaped, 1);
   if (percent <= MARGIN_PERCENT_MAX) return percent;
   throw usageError(`--margin is "${percent}", but must be a whole number from 1 to ${MARGIN_PERCENT_MAX}`);
 }

@@ -1,7 +1,7 @@
 import { Writable } from "node:stream";
 import type { RangeResult } from "@raftkv/client";
 import { expect } from "chai";
-import { sayRangePages } from "../../dist/commands/kv/range-json.js";
+import { sayRangePages } from "../../dist/commands/kv/range.js";
 
 /** Takes one piece, and the next only once it is told to. */
 class SlowReader extends Writable {

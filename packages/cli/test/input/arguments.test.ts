@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { bytesOf, recoverBytes, shieldPositionals, unescapeText } from "../../dist/input/arguments.js";
+import { bytesOf, recoverBytes, escapePositionals, unescapeText } from "../../dist/input/arguments.js";
 
 describe("arguments as bytes", () => {
   it("are what was typed, for every byte", () => {
@@ -35,26 +35,26 @@ describe("arguments as bytes", () => {
 });
 
 describe("arguments and the option parser", () => {
-  const roundTrip = (args: readonly string[]): string[] => shieldPositionals(args).map(unescapeText);
+  const roundTrip = (args: readonly string[]): string[] => escapePositionals(args).map(unescapeText);
 
   it("leave options and commands as they are", () => {
     const args = ["kv", "put", "k", "v", "--json", "--timeout=5s", "-h"];
-    expect(shieldPositionals(args)).to.deep.equal(args);
+    expect(escapePositionals(args)).to.deep.equal(args);
   });
 
   for (const hazard of ["-", "-5", "-0.5", "-.5", "-1e3", "true", "false", "help", "version"]) {
     it(`hide ${hazard} behind an escape that gives it back`, () => {
-      const shielded = shieldPositionals(["kv", "put", "k", hazard]);
-      expect(shielded[3]).not.to.equal(hazard);
-      expect(shielded[3]).not.to.match(/^-/);
+      const escaped = escapePositionals(["kv", "put", "k", hazard]);
+      expect(escaped[3]).not.to.equal(hazard);
+      expect(escaped[3]).not.to.match(/^-/);
       expect(roundTrip(["kv", "put", "k", hazard])).to.deep.equal(["kv", "put", "k", hazard]);
     });
   }
 
   it("hide everything behind --, and drop the first one only", () => {
-    const shielded = shieldPositionals(["kv", "put", "--", "--json", "--"]);
-    expect(shielded).to.have.length(4);
-    expect(shielded.slice(2).some((arg) => arg.startsWith("-"))).to.equal(false);
-    expect(shielded.map(unescapeText)).to.deep.equal(["kv", "put", "--json", "--"]);
+    const escaped = escapePositionals(["kv", "put", "--", "--json", "--"]);
+    expect(escaped).to.have.length(4);
+    expect(escaped.slice(2).some((arg) => arg.startsWith("-"))).to.equal(false);
+    expect(escaped.map(unescapeText)).to.deep.equal(["kv", "put", "--json", "--"]);
   });
 });

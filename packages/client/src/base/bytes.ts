@@ -21,7 +21,7 @@ export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (types.isUint8Array(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    `the ${what} is ${bytes === null ? "null" : typeof bytes}: a string or a Uint8Array is wanted`,
+    `the ${what} is ${bytes === null ? "null" : typeof bytes}: a string or a Uint8Array is expected`,
   );
 }
 

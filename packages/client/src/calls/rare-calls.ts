@@ -3,6 +3,7 @@ import {
   catalogChangeRequest,
   catalogRequest,
   compactRequest,
+  keyTimeToLiveRequest,
   leaseGrantRequest,
   leaseKeepAliveRequest,
   leaseListRequest,
@@ -15,6 +16,7 @@ import {
 import type { ErrorReply, RaftKvError, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
 import type { Route } from "../transport/leader-finder.js";
 import type { Call } from "./call.js";
+import { bytesFault } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
@@ -121,4 +123,21 @@ export function catalogChangeCall(expectedVersion: number, routes: readonly Rout
   const request = (id: number, ms: number): WireRequest =>
     catalogChangeRequest(id, ms, expectedVersion, routes);
   return new RareCall(Op.catalogChange, true, request, fieldsOf);
+}
+
+/** This read takes the "write" route to the leader, because only the leader has the clock by which keys expire. */
+export function timeToLiveCall(key: Uint8Array): Call {
+  return {
+    op: Op.keyTimeToLive,
+    route: "write",
+    isWrite: false,
+    isIdempotent: false,
+    isOfVersion4: true,
+    fault: (limits) => bytesFault(key, null, limits),
+    toWire: (id, deadlineMs) => keyTimeToLiveRequest(id, deadlineMs, key),
+    resultOf(reply) {
+      if (reply.op !== Op.keyTimeToLive) return undefined;
+      return reply.exists ? { remainingMs: reply.remainingMs } : null;
+    },
+  };
 }

@@ -7,11 +7,13 @@ import type { ReadPlan, Start } from "../reading/read-plan.js";
 import { StreamReading } from "../reading/reading.js";
 import type { StreamRecord } from "../model/records.js";
 import type { StreamContext } from "../reading/stream-context.js";
-import { BatchLimit } from "./batch-limit.js";
 import { Claim } from "./claim.js";
 import { PositionKey } from "./position-key.js";
 import { positionAfter, isSame, parsePosition, stillAt, textOf } from "./position.js";
 import type { Position } from "./position.js";
+
+/** A lowered limit doubles after this many commits. Growth is slow because an oversized batch must be redone. */
+const COMMITS_UNTIL_GROWTH = 100;
 
 /** Processes one record, writing through `tx`. A retry discards those writes and calls the handler again. */
 export type RecordHandler = (record: StreamRecord, tx: Stm) => unknown;
@@ -216,4 +218,26 @@ function isCausedByClose(error: unknown): boolean {
   if (!(error instanceof RecordFailure)) return error instanceof RaftKvError;
   const { cause } = error;
   return cause instanceof RaftKvError && (cause.code === "CLOSED" || !cause.outcomeKnown);
+}
+
+/** The number of records that a consumer puts in one transaction: `batchSize`, or fewer after a batch has failed. */
+class BatchLimit {
+  readonly #max: number;
+  #commits = 0;
+  records: number;
+
+  constructor(batchSize: number) {
+    this.#max = batchSize;
+    this.records = batchSize;
+  }
+
+  lowerTo(records: number): void {
+    this.records = records;
+    this.#commits = 0;
+  }
+
+  committed(): void {
+    this.#commits += 1;
+    if (this.#commits % COMMITS_UNTIL_GROWTH === 0) this.records = Math.min(this.#max, 2 * this.records);
+  }
 }

@@ -3,7 +3,7 @@ import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
 import type { Call } from "../calls/call.js";
 import { deleteCall, getCall, incrementCall, putCall, touchCall } from "../calls/checked-calls.js";
-import { timeToLiveCall } from "../calls/time-to-live-call.js";
+import { timeToLiveCall } from "../calls/rare-calls.js";
 import { txnCall } from "../calls/txn-call.js";
 import { SUBMIT, listExpiringKeys } from "./expiring-keys.js";
 import type { ExpiringKey } from "./expiring-keys.js";

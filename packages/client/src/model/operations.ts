@@ -288,7 +288,7 @@ export function toIncrement<Fields extends IncrementFields>(
   const by = isFields ? (given.by ?? 1) : given;
   if (!Number.isSafeInteger(by)) {
     const shown = typeof by === "number" ? by : `a ${typeof by}`;
-    throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is wanted`);
+    throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is expected`);
   }
   const ttlMs = isFields && given.ttlSeconds !== undefined ? toTtlMs(given.ttlSeconds) : 0;
   // `by + 0` turns -0 into 0, because -0 would be encoded as a float.
@@ -302,7 +302,7 @@ export function toLeaseId(lease: Lease | number | undefined): number {
   if (typeof id === "number") return toCount("lease", id, 0);
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    `lease is of type ${typeof lease}: a Lease is wanted, or the id of one`,
+    `lease is of type ${typeof lease}: a Lease is expected, or the id of one`,
   );
 }
 

@@ -106,7 +106,7 @@ function toPairs(headers: RecordHeaders): StreamRecordBytes["headers"] {
     throw invalid('headers are an object of strings, as in { type: "paid" }');
   return Object.entries(headers).map(([name, value]) => {
     if (typeof value !== "string")
-      throw invalid(`the header "${name}" is ${typeof value}: a string is wanted`);
+      throw invalid(`the header "${name}" is ${typeof value}: a string is expected`);
     return [toBytes("header", name), toBytes("header", value)];
   });
 }

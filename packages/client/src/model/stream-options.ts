@@ -83,7 +83,7 @@ export function toFence(token: string | undefined): Uint8Array {
   if (token === undefined) return NO_FENCE;
   if (typeof token !== "string" || token === "")
     throw invalid(
-      `the fence is ${token === "" ? "empty" : typeof token}: a text is wanted, as String(lock.token)`,
+      `the fence is ${token === "" ? "empty" : typeof token}: a text is expected, as String(lock.token)`,
     );
   return short("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
 }
@@ -95,7 +95,7 @@ export function toMatchSeq(matchSeq: number | undefined): number | null {
 export function toSwitch(name: string, value: boolean | undefined, otherwise: boolean): boolean {
   if (value === undefined) return otherwise;
   if (typeof value === "boolean") return value;
-  throw invalid(`${name} is ${JSON.stringify(value)}: true or false is wanted`);
+  throw invalid(`${name} is ${JSON.stringify(value)}: true or false is expected`);
 }
 
 export function toCreation(options: StreamCreateOptions): StreamChange {
@@ -119,7 +119,7 @@ function toByteCount(given: number | string): number {
   const power = scale === "" ? 0 : "kmgt".indexOf(scale) + 1;
   const bytes = Math.ceil(Number(digits) * (binary === undefined ? 1000 : 1024) ** power);
   if (Number.isSafeInteger(bytes)) return bytes;
-  throw invalid(`keepBytes is "${given}": a number of bytes is wanted, as in 1000, 500MB or 1GiB`);
+  throw invalid(`keepBytes is "${given}": a number of bytes is expected, as in 1000, 500MB or 1GiB`);
 }
 
 function short(what: string, bytes: Uint8Array, limit: number): Uint8Array {

@@ -21,7 +21,7 @@ export function toDialSettings(
   if (wrong !== null) throw noEndpoint(wrong);
   if (addresses.length === 0) {
     throw invalid(
-      'endpoints: an array of at least one host:port is wanted, as in connect({ endpoints: ["127.0.0.1:7401"] })',
+      'endpoints: an array of at least one host:port is expected, as in connect({ endpoints: ["127.0.0.1:7401"] })',
     );
   }
   if (saysPlain && saysTls) throw invalid(`the endpoints ${entries.join(",")} must all be https://, or none`);
@@ -32,7 +32,7 @@ export function toDialSettings(
 
 function noEndpoint(entry: unknown): RaftKvError {
   const wanted =
-    "host:port or [ipv6]:port with a port of 1 to 65535 is wanted, with https:// in front for TLS";
+    "host:port or [ipv6]:port with a port of 1 to 65535 is expected, with https:// in front for TLS";
   return invalid(`endpoint ${JSON.stringify(entry)}: ${wanted}`);
 }
 

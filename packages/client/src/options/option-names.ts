@@ -75,7 +75,7 @@ export class OptionNames<Options extends object> {
     // An expression such as `isUrgent && { timeoutMs: 100 }` yields a falsy value that means "no options".
     if (options !== null && (this.#mayBeCallback || !options)) return;
     const kind = options === null ? "null" : `a ${typeof options}`;
-    const message = `the options of ${call}() are ${kind}: an object is wanted, with ${this.names.join(", ")}`;
+    const message = `the options of ${call}() are ${kind}: an object is expected, with ${this.names.join(", ")}`;
     // Null is always rejected, because the call would crash on reading its fields.
     if (options === null) throw new RaftKvError("INVALID_ARGUMENT", message);
     refuseOption(message);
@@ -124,7 +124,7 @@ function hasNoEffect(name: string, value: unknown, subject: unknown): boolean {
 
 function checkBoolean(call: string, name: string, value: unknown): void {
   if (typeof value === "boolean" || value === undefined || value === null) return;
-  const message = `the option "${name}" of ${call}() is of type ${typeof value}: true or false is wanted`;
+  const message = `the option "${name}" of ${call}() is of type ${typeof value}: true or false is expected`;
   if (SAFEGUARDS.includes(name) && MEANT_AS_TRUE.includes(value)) refuseOption(message);
   else warnOfOption(message);
 }

@@ -182,13 +182,13 @@ export function toMilliseconds(name: string, value: number | undefined, otherwis
 export function toSignal(signal: AbortSignal | null | undefined): AbortSignal | null {
   if (signal === undefined || signal === null) return null;
   if (typeof signal.addEventListener === "function" && typeof signal.aborted === "boolean") return signal;
-  throw new RaftKvError("INVALID_ARGUMENT", `signal is ${typeof signal}: an AbortSignal is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `signal is ${typeof signal}: an AbortSignal is expected`);
 }
 
 export function toCallback<T>(name: string, callback: T | null | undefined): T | null {
   if (callback === undefined || callback === null) return null;
   if (typeof callback === "function") return callback;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${typeof callback}: a function is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${typeof callback}: a function is expected`);
 }
 
 export function toTtlMs(ttlSeconds: number): number {
@@ -202,12 +202,12 @@ export function toTtlMs(ttlSeconds: number): number {
 export function toCount(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 0 is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 0 is expected`);
 }
 
 export function toText(name: string, value: string | undefined): string {
   if (typeof value === "string" && value !== "") return value;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is expected`);
 }
 
 /** Checks only the types of the routes' fields. The cluster validates their values. */
@@ -238,6 +238,6 @@ export function toSize(name: string, value: number | undefined, otherwise: numbe
   if (Number.isSafeInteger(value) && value > 0) return value;
   throw new RaftKvError(
     "INVALID_ARGUMENT",
-    `${name} is ${String(value)}: a whole number of bytes from 1 is wanted`,
+    `${name} is ${String(value)}: a whole number of bytes from 1 is expected`,
   );
 }

@@ -60,7 +60,7 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
 
 function readTls(tls: TlsOptions): SecureDial {
   if (typeof tls !== "object" || tls === null || "then" in tls)
-    throw invalid("an object with ca, cert and key is wanted, or a function that returns one");
+    throw invalid("an object with ca, cert and key is expected, or a function that returns one");
   tolerateUnknownFields("tls", tls, ["ca", "cert", "key", "serverName", "rejectUnauthorized"]);
   const { rejectUnauthorized = true, serverName } = tls;
   const ca = certificatesOf("ca", tls.ca);
@@ -68,7 +68,7 @@ function readTls(tls: TlsOptions): SecureDial {
   const key = pemOf("key", tls.key);
   if ((cert === null) !== (key === null)) throw invalid("cert and key must be given together");
   if (serverName !== undefined && !isHostName(serverName))
-    throw invalid(`serverName is ${JSON.stringify(serverName)}: a host's name is wanted`);
+    throw invalid(`serverName is ${JSON.stringify(serverName)}: a host's name is expected`);
   return {
     secureContext: contextOf(ca, cert, key),
     // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot override it.
@@ -85,7 +85,7 @@ function isHostName(name: unknown): boolean {
 function pemOf(name: string, pem: unknown): Buffer | null {
   if (pem === undefined || pem === null) return null;
   if (typeof pem !== "string" && !isUint8Array(pem))
-    throw invalid(`${name} is ${typeof pem}: PEM is wanted, as a string or a Buffer`);
+    throw invalid(`${name} is ${typeof pem}: PEM is expected, as a string or a Buffer`);
   const bytes = Buffer.from(pem);
   if (!bytes.includes("-----BEGIN "))
     throw invalid(`${name} is not PEM: pass the file's contents, not its name`);

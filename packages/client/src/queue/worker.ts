@@ -36,7 +36,7 @@ export class Worker {
   ) {
     WORKER_OPTIONS.check("work", options);
     if (typeof handler !== "function")
-      throw new RaftKvError("INVALID_ARGUMENT", `the handler is ${typeof handler}: a function is wanted`);
+      throw new RaftKvError("INVALID_ARGUMENT", `the handler is ${typeof handler}: a function is expected`);
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
     const listener = toCallback("onError", options.onError) ?? warnOf(context.name);

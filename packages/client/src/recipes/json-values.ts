@@ -99,5 +99,5 @@ export class JsonValues<Input = unknown, Output = Input> {
 
 function toText(what: string, given: unknown): string {
   if (typeof given === "string") return given;
-  throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is of type ${typeof given}: a string is wanted`);
+  throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is of type ${typeof given}: a string is expected`);
 }

@@ -115,7 +115,7 @@ export async function withLock<T>(
   options: LockOptions | TryLockOptions,
 ): Promise<T> {
   if (typeof work !== "function") {
-    throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is wanted`);
+    throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is expected`);
   }
   LOCK_OPTIONS.check("withLock", options, name);
   // The types forbid `wait: false`, but JavaScript can pass it, and the work must not run without the lock.

@@ -73,7 +73,7 @@ export async function transact<Result>(
   options: TransactOptions,
 ): Promise<Result> {
   if (typeof body !== "function") {
-    throw new RaftKvError("INVALID_ARGUMENT", `the body is ${typeof body}: a function is wanted`);
+    throw new RaftKvError("INVALID_ARGUMENT", `the body is ${typeof body}: a function is expected`);
   }
   return new RetryLoop(context, options).run(body);
 }

@@ -1,3 +1,4 @@
+import { gunzipSync } from "node:zlib";
 import { ByteQueue } from "@raftkv/protocol/internal";
 import { headerValue } from "../http2/header-field.js";
 import type { RequestHead } from "../http2/request-head.js";
@@ -7,13 +8,15 @@ import { encodeBorrowed } from "../wire/encode.js";
 import { WireError } from "../wire/schema.js";
 import type { GrpcConnection } from "./grpc-connection.js";
 import type { LongReceiver } from "./long-messages.js";
-import { PREFIX_BYTES, decompressed } from "./request-message.js";
 import { RESPONSE_HEADERS, trailersOf } from "./response-headers.js";
 import { ServedCall } from "../calls/served-call.js";
 import { CANCELED } from "../calls/served-connection.js";
 import type { ServedRoute } from "../calls/served-route.js";
 import { STATUS, StatusError, messageTooLarge } from "../wire/status.js";
 import type { Status } from "../wire/status.js";
+
+/** Each message is preceded by a one-byte compression flag and a four-byte length. */
+const PREFIX_BYTES = 5;
 
 /** Headers up to this size are not counted as a call's memory, since the HPACK table usually stores them anyway. */
 const USUAL_HEADER_BYTES = 1024;
@@ -214,4 +217,27 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     this.#keptBytes = bytes;
     this.connection.buffered(grown);
   }
+}
+
+/** Decompresses a message. @throws {StatusError} with grpc-go's error messages, which clients expect. */
+function decompressed(bytes: Buffer, flag: number, encoding: string | null, bytesMax: number): Buffer {
+  if (flag !== 1) throw failure(STATUS.internal, `received unexpected payload format ${flag}`);
+  if (encoding === null || encoding === "identity")
+    throw failure(STATUS.internal, "compressed flag set with identity or empty encoding");
+  if (encoding !== "gzip")
+    throw failure(STATUS.unimplemented, `Decompressor is not installed for grpc-encoding "${encoding}"`);
+  try {
+    return gunzipSync(bytes, { maxOutputLength: bytesMax });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE")
+      throw failure(
+        STATUS.resourceExhausted,
+        `received message after decompression larger than max ${bytesMax}`,
+      );
+    throw failure(STATUS.internal, `failed to decompress the received message: ${(error as Error).message}`);
+  }
+}
+
+function failure(code: number, text: string): StatusError {
+  return new StatusError({ code, message: `grpc: ${text}` });
 }

@@ -1,3 +1,4 @@
+import { EtcdTrailer } from "@raftkv/node";
 import { Op, leaderTransferRequest } from "@raftkv/protocol";
 import { asyncRoute, runCall } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -13,13 +14,24 @@ import type { LocalMember } from "../api/local-member.js";
 import { isLearnerToEtcd } from "../cluster/cluster-service.js";
 import { memberIdOf } from "../api/member-ids.js";
 import { route } from "../calls/call.js";
-import type { Route } from "../calls/call.js";
+import type { Call, Route } from "../calls/call.js";
 import { clamped } from "../kv/selection.js";
 import { ALARM_TYPE, DOWNGRADE_ACTION, Maintenance } from "../wire/index.js";
-import type { AlarmMember, HashKVResponse, Id, Init, StatusResponse } from "../wire/index.js";
+import type {
+  AlarmMember,
+  HashKVResponse,
+  Id,
+  Init,
+  SnapshotResponse,
+  StatusResponse,
+} from "../wire/index.js";
 import { alarmsOf, serveAlarm } from "../api/alarms.js";
-import { sendSnapshot } from "./snapshot.js";
 import { VERSIONS } from "./versions.js";
+
+/** The trailer ends with a digest of this size. As in etcd, the digest is sent as a separate message. */
+const DIGEST_BYTES = 32;
+/** Well below the 4 MiB message limit that gRPC clients have by default. */
+const BLOB_BYTES = 256 * 1024;
 
 /** The smallest database size that is reported. It must not be 0, because monitoring tools divide by it. */
 const SIZE_BYTES_MIN = 4_096;
@@ -112,4 +124,29 @@ async function moveLeader(caller: Caller, id: Id): Promise<void> {
   const target = node.members().find((one) => memberIdOf(one) === id);
   if (target?.role !== "voter" || target.witness) refuse(BAD_TRANSFEREE);
   if (!target.leader) await caller.ask(Op.leaderTransfer, leaderTransferRequest(1, 0, target.name));
+}
+
+/** Streams a raftkv snapshot file, followed by the trailer that etcdctl verifies. */
+async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>): Promise<void> {
+  const { member } = caller;
+  const version = VERSIONS.storage;
+  const trailer = new EtcdTrailer();
+  const write = async (bytes: Uint8Array): Promise<void> => {
+    trailer.add(bytes);
+    for (let at = 0; at < bytes.length; at += BLOB_BYTES) {
+      const blob = bytes.subarray(at, at + BLOB_BYTES);
+      // The total size is not known yet, so `remaining_bytes` is only a lower bound. Clients treat 0 as the end of the
+      // snapshot, so the size of the final digest is added to keep the value positive.
+      const remaining_bytes = bytes.length - at - blob.length + DIGEST_BYTES;
+      await caller.wait<void>((resolve) => {
+        call.onDrain = resolve;
+        if (call.send({ remaining_bytes, blob, version })) resolve();
+      });
+    }
+  };
+  const refusal = await member.node.saveSnapshot(write, member.identityOf(call).login);
+  if (refusal !== null) refuse(member.statusOf(refusal));
+  const last = trailer.bytes();
+  await write(last.subarray(0, -DIGEST_BYTES));
+  call.reply({ blob: last.subarray(-DIGEST_BYTES), version });
 }

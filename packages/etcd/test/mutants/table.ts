@@ -4,7 +4,7 @@ import { TRANSPORT_MUTANTS } from "./transport.js";
 
 const ranges = mutantsIn("kv/ranges.ts", "services/kv");
 const large = mutantsIn("kv/large-answers.ts", "services/large-answers");
-const counts = mutantsIn("kv/range-counts.ts", "services/kv");
+const counts = mutantsIn("kv/ranges.ts", "services/kv");
 const watches = mutantsIn("watch/watch-stream.ts", "services/watch");
 const queue = mutantsIn("concurrency/queue.ts", "services/leases");
 const gate = mutantsIn("gate.ts", "services/cluster");

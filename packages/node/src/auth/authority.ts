@@ -21,7 +21,12 @@ import { Passwords } from "./passwords/passwords.js";
 import { BEHIND, NOT_CURRENT, WRONG_PASSWORD } from "./refusals.js";
 import { claimedNumber, issueTicket, userOfTicket } from "./tickets.js";
 import { TokensInUse } from "./tokens-in-use.js";
-import { withoutKeys } from "./without-keys.js";
+
+/**
+ * An error report shows a stored key in quotes or in hex. A key may itself contain quotes, so its end cannot be found
+ * reliably. The pattern therefore matches everything from the start of the first key to the end of the last.
+ */
+const SHOWN_KEYS = /(?:"|\b0x[\da-f]+)(?:.*(?:"|\b0x[\da-f]+))?/s;
 
 /** How long a member waits to catch up with the leader before it authorizes a request. */
 const CATCH_UP_MS = 1_000;
@@ -249,4 +254,9 @@ export class Authority implements Authenticator {
     const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
     return user === null ? null : new Login(base.address, user.number);
   }
+}
+
+/** Removes the keys from an error report, for clients that may lack permission to read them (A3). */
+export function withoutKeys(report: string): string {
+  return report.replace(SHOWN_KEYS, "(see the node's log)");
 }

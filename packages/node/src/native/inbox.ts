@@ -96,7 +96,7 @@ export class Inbox {
       this.#decode(frame.bytes, frame.arrivedMs);
     }
     const isFull = this.#openFrame !== null || this.#frames.length > 0;
-    if (isFull) this.#window.more(this.#options.owner);
+    if (isFull) this.#window.waitForThrottle(this.#options.owner);
     this.#setFull(isFull);
   }
 

@@ -170,16 +170,16 @@ export class PeerAcceptor {
   }
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
-    const said = request.headers[PEER_NAME_HEADER]?.toString() ?? null;
+    const claimedName = request.headers[PEER_NAME_HEADER]?.toString() ?? null;
     if (request.url === RELAY_PATH) {
       this.#acceptRelayed(request, socket, head);
     } else if (request.url !== PEER_PATH) {
       refuseWithStatus(socket, `${MISDIRECTED} Misdirected Request`);
-    } else if (said !== null && !isMemberName(said)) {
+    } else if (claimedName !== null && !isMemberName(claimedName)) {
       refuseWithStatus(socket, "400 Bad Request");
     } else {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) =>
-        this.#connected(webSocket, socket, said),
+        this.#connected(webSocket, socket, claimedName),
       );
     }
   }
@@ -198,12 +198,12 @@ export class PeerAcceptor {
     this.#options.onRelayed(request, socket, head, relayed.client);
   }
 
-  /** @param said the peer's name from the upgrade request, or null if the peer's version does not send its name. */
-  #connected(socket: WebSocket, stream: Socket, said: string | null): void {
+  /** @param claimedName the peer's name from the upgrade request, or null if the peer's version does not send its name. */
+  #connected(socket: WebSocket, stream: Socket, claimedName: string | null): void {
     let peer: PeerHello | null = null;
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
-    const name = (): string => peer?.name ?? said ?? `an unidentified peer at ${remoteOf(stream)}`;
+    const name = (): string => peer?.name ?? claimedName ?? `an unidentified peer at ${remoteOf(stream)}`;
     const cut = (why: string): void => {
       if (isOver) return;
       isOver = true;
@@ -224,7 +224,7 @@ export class PeerAcceptor {
         if (peer === null) {
           clearTimeout(deadline);
           stream.off("data", measure);
-          peer = this.#greeted(socket, data as Buffer, said);
+          peer = this.#greeted(socket, data as Buffer, claimedName);
           isOver = peer === null;
           if (peer !== null) {
             this.#gate.admitted(stream);
@@ -250,10 +250,10 @@ export class PeerAcceptor {
     });
   }
 
-  #greeted(socket: WebSocket, data: Buffer, said: string | null): PeerHello | null {
+  #greeted(socket: WebSocket, data: Buffer, claimedName: string | null): PeerHello | null {
     const hello = decodePeerHello(data);
-    if (said !== null && said !== hello.name)
-      throw new ProtocolError(`the upgrade request names ${said}, but the hello names another member`);
+    if (claimedName !== null && claimedName !== hello.name)
+      throw new ProtocolError(`the upgrade request names ${claimedName}, but the hello names another member`);
     const refusal = this.#refusalOf(hello);
     if (refusal !== null) {
       const { code, message } = refusal;

@@ -1,10 +1,9 @@
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
-import type { LeaderHint, PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
-import type { Configuration, MemberEntry, Term } from "raft-ts";
+import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Answered } from "../group/members/view.js";
 import { formatHostPort } from "../settings/host-port.js";
-import { clusterIdOf, saveRecord } from "../data-dir/identity.js";
+import { clusterIdOf } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
@@ -13,10 +12,10 @@ import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
 import { Founding, hasSameFounders } from "./founding.js";
-import { hasMissedRemoval, identityOf, isSame, lists, withUncommitted } from "./member-lists.js";
-import { entriesOf, recordsOf, withKnownClients, withPeer } from "./member-records.js";
-import type { Members } from "./member-lists.js";
-import { Standing } from "./standing.js";
+import { hasMissedRemoval, identityOf, lists } from "./member-lists.js";
+import { withPeer } from "./member-records.js";
+import { Roster } from "./roster.js";
+import type { RosterContext } from "./roster.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
 import type { WhyNotReplaced } from "./successors.js";
 
@@ -25,37 +24,24 @@ export interface PeerRefusal {
   readonly message: string;
 }
 
-const NONE: Members = { members: [], membersIndex: 0 };
-
-export interface FormationContext {
+export interface FormationContext extends RosterContext {
   /** The newest log format that this node supports. */
   readonly logFormat: number;
   /** Called once, when this node knows its cluster and may take part in Raft. */
   readonly onFormed: () => void;
-  /** Called when the members or their addresses have changed. */
-  readonly onMembers: () => void;
-  readonly onRemoved: () => void;
   /** Called before the cluster has formed, when the peers must hear this node's identity again. */
   readonly onIdentity: () => void;
   readonly whyNotReplaced: WhyNotReplaced;
 }
 
 /**
- * Tracks the identities and addresses of the members (R25). Every node picks a random server id, and takes part in a
+ * Forms or joins a cluster through handshakes with peers (R25). Every node picks a random server id, and takes part in a
  * new cluster only after all other members have confirmed that they stored that id. A member whose disk was wiped
  * returns with a different id and is rejected, so it cannot vote twice in a term or forget an acknowledged entry.
- *
- * Once the cluster has formed, the members come from the configuration in the log (R21). The newest committed member
- * list is stored in node.json and sent in every handshake, so that a joining or outdated node can find the others.
  */
-export class Formation {
-  readonly standing: Standing;
+export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
   readonly callers = new Callers(() => this.#formWhenComplete());
-  /** Whether this server is a voter in the newest configuration that it knows to be committed. */
-  isVoter = false;
-  /** The number of voters, once the group is open and if this server is one of them. Otherwise 0. */
-  #voters = 0;
   /** Null without --auto. */
   readonly #founding: Founding | null;
   readonly #successors: Successors;
@@ -63,11 +49,6 @@ export class Formation {
   readonly #options: NodeOptions;
   readonly #context: FormationContext;
   readonly #addressBook: AddressBook;
-  #record: NodeRecord;
-  /** The members of the current configuration, while it is uncommitted. */
-  #uncommitted: Members = NONE;
-  /** The ids of removed servers, according to the committed configuration. */
-  #removed: ReadonlySet<string> = new Set();
   /** The names of the members that have confirmed storing this node's id. */
   readonly #confirmedBy = new Set<string>();
 
@@ -79,71 +60,38 @@ export class Formation {
   #logFormat = LOG_FORMAT_BASE;
 
   constructor(options: NodeOptions, record: NodeRecord, context: FormationContext) {
+    super(options, record, context);
     this.#options = options;
     this.#context = context;
-    this.#record = record;
     this.#hadCluster = hasHadCluster(options);
     this.#addressBook = new AddressBook(options.initialCluster);
     this.#founding = options.auto === true ? new Founding(record) : null;
     this.#successors = new Successors(context.whyNotReplaced);
-    this.standing = new Standing(options.auto === true);
     this.#abilities.set(record.serverId, { logFormat: context.logFormat, isAuto: options.auto === true });
-  }
-
-  get record(): NodeRecord {
-    return this.#record;
-  }
-
-  get formed(): boolean {
-    return this.#record.clusterId !== null;
   }
 
   /** The only cluster that this node may join, or null. A node that has one never forms a cluster (R31). */
   get wantedClusterId(): string | null {
-    return this.#options.clusterId ?? this.#record.rejoins ?? null;
+    return this.#options.clusterId ?? this.record.rejoins ?? null;
   }
 
   /** The `--cluster-file` that shows that this empty node has had a cluster, or null. It then forms none (R33). */
   get lostCluster(): string | null {
-    const isEmpty = !this.formed && this.#record.restored === null;
+    const isEmpty = !this.formed && this.record.restored === null;
     return isEmpty && this.#hadCluster ? (this.#options.clusterFile ?? null) : null;
   }
 
   get isJoining(): boolean {
     const isBound = (this.wantedClusterId ?? this.lostCluster) !== null;
-    return this.#record.start === "join" || isBound || this.#founding?.seesCluster === true;
-  }
-
-  /** The members of the current configuration. While it is uncommitted, the previous members are included too. */
-  get members(): readonly MemberRecord[] {
-    return withUncommitted(this.#record.members, this.#uncommitted.members);
+    return this.record.start === "join" || isBound || this.#founding?.seesCluster === true;
   }
 
   /** The names of the members that have not connected yet, or have not confirmed this node's id. */
   get missing(): string[] {
-    return this.#record.members
-      .filter(({ name }) => name !== this.#record.name)
+    return this.record.members
+      .filter(({ name }) => name !== this.record.name)
       .filter((member) => member.serverId === null || !this.#confirmedBy.has(member.name))
       .map((member) => member.name);
-  }
-
-  member(id: string): MemberRecord | null {
-    return this.members.find((member) => member.serverId === id) ?? null;
-  }
-
-  /** Returns the leader hint that directs clients to `server`, or null if its client address is unknown. */
-  hintOf(server: string, term: Term): LeaderHint | null {
-    const { client = null, name = "" } = this.member(server) ?? {};
-    return client === null ? null : { name, address: client, term };
-  }
-
-  serverIdOf(name: string): string | null {
-    return this.members.find((member) => member.name === name)?.serverId ?? null;
-  }
-
-  /** Whether the server's removal is known to be committed. */
-  wasRemoved(id: string): boolean {
-    return this.#removed.has(id);
   }
 
   get logFormat(): number {
@@ -177,7 +125,7 @@ export class Formation {
 
   /** Returns the address that a server advertises, or null if there is no sign that it has moved. */
   runsAt(id: string): string | null {
-    return id === this.#record.serverId
+    return id === this.record.serverId
       ? formatHostPort(this.#options.advertisePeer)
       : this.#addressBook.said(id);
   }
@@ -186,18 +134,14 @@ export class Formation {
     return this.#addressBook.elsewhere(member);
   }
 
-  entries(): MemberEntry[] {
-    return entriesOf(this.#record.members);
-  }
-
   /** Returns the identity that this node sends in every handshake. */
   identity(): PeerIdentity {
-    const { members, round = 0 } = this.#record;
+    const { members, round = 0 } = this.record;
     return {
-      ...identityOf(this.#record, this.#options, this.#context.logFormat),
+      ...identityOf(this.record, this.#options, this.#context.logFormat),
       members: this.#addressBook.asHeard(members),
       ...(this.#founding === null ? {} : { auto: { round, nextRound: this.#founding.nextRound } }),
-      ...(this.#voters === 0 ? {} : { voters: this.#voters }),
+      ...(this.voters === 0 ? {} : { voters: this.voters }),
     };
   }
 
@@ -207,71 +151,22 @@ export class Formation {
     this.#formWhenComplete();
   }
 
-  /** Durably records that this server is about to take part in Raft, so that it never restarts without its log. */
-  begun(): void {
-    if (!this.#record.begun) this.#save({ ...this.#record, begun: true });
-  }
-
-  /**
-   * Handles a configuration that has taken effect or been committed (R21). A configuration that is older than the
-   * member list learned from peers is ignored. A node replays such old configurations while it catches up.
-   */
-  configured(configuration: Configuration, index: number, isCommitted: boolean): void {
-    const own = serverId(this.#record.serverId);
-    if (isCommitted) this.isVoter = configuration.voters.includes(own);
-    this.#voters = configuration.voters.includes(own) ? configuration.voters.length : 0;
-    const directory = configuration.directory ?? null;
-    if (directory === null) {
-      this.#forgetUncommitted();
-      return;
-    }
-    if (isCommitted) {
-      this.#removed = new Set(directory.removed);
-      if (directory.removed.includes(own)) {
-        this.#context.onRemoved();
-        return;
-      }
-    }
-    if (index < this.#record.membersIndex) {
-      this.#forgetUncommitted();
-      return;
-    }
-    const members = withKnownClients(recordsOf(directory.members), this.members);
-    this.#uncommitted = isCommitted ? NONE : { members, membersIndex: index };
-    if (isCommitted && !isSame(this.#record, { members, membersIndex: index }))
-      this.#save({ ...this.#record, members, membersIndex: index });
-    this.#context.onMembers();
-  }
-
-  /** Durably records that this server was removed, so that it never serves again. */
-  removed(): void {
-    if (!this.#record.removed) this.#save({ ...this.#record, removed: true });
-  }
-
-  /**
-   * Durably marks the data directory as an outdated copy (R27). The mark is needed because the peer that supplied the
-   * evidence may be down when this node next starts.
-   */
-  foundOlder(evidence: string): void {
-    if (this.#record.olderCopy === undefined) this.#save({ ...this.#record, olderCopy: evidence });
-  }
-
   /**
    * Checks a peer's identity and stores it durably. Returns the reason to reject the peer, or null.
    * @param address the address that this node dialled, or null if the peer dialled.
    */
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
-    if (hasMissedRemoval(this.#record, peer)) this.#context.onRemoved();
+    if (hasMissedRemoval(this.record, peer)) this.#context.onRemoved();
     if (this.members.some(({ name }) => name === peer.name)) this.standing.met(peer);
-    if (!this.formed && peer.clusterId !== null && !lists(peer, this.#record)) {
+    if (!this.formed && peer.clusterId !== null && !lists(peer, this.record)) {
       // A cluster also greets the nodes that it has removed, and must not keep those from beginning anew.
-      if (!peer.members.some(({ name }) => name === this.#record.name)) return NOT_THEIRS;
+      if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
       this.callers.called(peer);
     }
     const stranger = otherCluster(this, peer);
     if (stranger === null) this.#adopt(peer);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
-    if (stranger === null && this.#founding?.metCluster(this.#record, peer) === true) {
+    if (stranger === null && this.#founding?.metCluster(this.record, peer) === true) {
       this.standing.welcomedCluster();
       return null;
     }
@@ -290,10 +185,10 @@ export class Formation {
     this.#remember(peer);
     this.#locate(peer, address);
     if (this.formed) return null;
-    if (this.#founding === null ? lists(peer, this.#record) : hasSameFounders(this.#record, peer))
+    if (this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer))
       this.#confirmedBy.add(peer.name);
     // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
-    this.#formWhenComplete(peer.clusterId === clusterIdOf(this.#record));
+    this.#formWhenComplete(peer.clusterId === clusterIdOf(this.record));
     return null;
   }
 
@@ -310,10 +205,10 @@ export class Formation {
     }
     if (this.#founding === null || peer.clusterId !== null) return checked;
     const { nextRound } = this.#founding;
-    const verdict = this.#founding.metFounder(this.#record, peer, checked);
-    const renewed = this.#founding.renewed(this.#record);
+    const verdict = this.#founding.metFounder(this.record, peer, checked);
+    const renewed = this.#founding.renewed(this.record);
     if (renewed !== null) {
-      this.#save(renewed);
+      this.save(renewed);
       this.#confirmedBy.clear();
     }
     if (renewed !== null || this.#founding.nextRound !== nextRound) this.#context.onIdentity();
@@ -327,7 +222,7 @@ export class Formation {
 
   /** Only members of this cluster are trusted to report addresses (R25). */
   #locate(peer: PeerIdentity, address: string | null): void {
-    if (!this.formed || peer.clusterId !== this.#record.clusterId || this.member(peer.serverId) === null)
+    if (!this.formed || peer.clusterId !== this.record.clusterId || this.member(peer.serverId) === null)
       return;
     const all = (): string => JSON.stringify(this.members.map((member) => this.elsewhere(member)));
     const before = all();
@@ -337,57 +232,38 @@ export class Formation {
 
   /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */
   #adopt(peer: PeerIdentity): void {
-    const { clusterId, membersIndex, start } = this.#record;
-    const { members } = peer;
-    if (peer.clusterId === null || !lists(peer, this.#record)) return;
+    const { clusterId, membersIndex, start } = this.record;
+    if (peer.clusterId === null || !lists(peer, this.record)) return;
     if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
       // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).
-      if (peer.auto !== undefined && hasSameFounders(this.#record, peer)) this.#form();
+      if (peer.auto !== undefined && hasSameFounders(this.record, peer)) this.#form();
       return;
     }
     // An initial member normally forms the cluster with the other initial members. If the cluster's membership has
     // already changed, some of them may be gone, so this node joins like a new one.
     const joins = clusterId === null && (start === "join" || peer.membersIndex > 0);
     if (!joins && (peer.clusterId !== clusterId || peer.membersIndex <= membersIndex)) return;
-    const adopted = withKnownClients(members, this.members);
-    const joined = { clusterId: peer.clusterId, members: adopted, membersIndex: peer.membersIndex };
     // A joining node starts with an empty configuration, and learns the voters from the leader's log (R21).
-    this.#save({ ...this.#record, ...joined, start: joins ? "join" : start });
-    // A committed member list at the same or a later index supersedes the uncommitted one.
-    if (peer.membersIndex >= this.#uncommitted.membersIndex) this.#uncommitted = NONE;
-    this.#context.onMembers();
+    this.take(peer, joins ? "join" : start);
     if (joins) this.#context.onFormed();
   }
 
-  /** Drops the member list of a configuration entry that was truncated (R21). */
-  #forgetUncommitted(): void {
-    if (this.#uncommitted === NONE) return;
-    this.#uncommitted = NONE;
-    this.#context.onMembers();
-  }
-
   #remember(peer: PeerIdentity): void {
-    const members = withPeer(this.#record, peer);
+    const members = withPeer(this.record, peer);
     if (members === null) return;
-    this.#save({ ...this.#record, members });
+    this.save({ ...this.record, members });
     this.#context.onMembers();
-    const isComplete = this.#record.members.every(({ serverId: id }) => id !== null);
+    const isComplete = this.record.members.every(({ serverId: id }) => id !== null);
     if (this.#founding !== null && !this.formed && isComplete) this.#context.onIdentity();
   }
 
   #formWhenComplete(hasBegun = false): void {
     if (this.formed || this.isJoining || !(hasBegun || this.callers.isQuiet)) return;
-    if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.#record) !== true) this.#form();
+    if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.record) !== true) this.#form();
   }
 
   #form(): void {
-    this.#save({ ...this.#record, start: "init", clusterId: clusterIdOf(this.#record) });
+    this.save({ ...this.record, start: "init", clusterId: clusterIdOf(this.record) });
     this.#context.onFormed();
-  }
-
-  #save(record: NodeRecord): void {
-    saveRecord(this.#options.dataDir, record);
-    if (record.clusterId !== this.#record.clusterId) this.standing.clear();
-    this.#record = record;
   }
 }

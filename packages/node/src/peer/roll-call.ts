@@ -14,7 +14,7 @@ const ROLL_CALL_MS = 5_000;
  * Asks the other members, on behalf of a server that cannot start, whether a majority of the voters has whole logs. A
  * node answers even while it is still opening its data, so an answer counts only if it has the field `voters`.
  */
-export async function areOthersWhole(
+export async function othersHaveMajority(
   options: NodeOptions,
   identity: PeerIdentity,
   logger: Logger,

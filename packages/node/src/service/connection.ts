@@ -117,7 +117,7 @@ export class Connection implements ServiceConnection {
       answer: authority.enabled ? this.#audited(answer) : answer,
       account: { budget, traffic, took: timings.write, beganMs },
     });
-    if (caller.share.begins(call.commandBytes, beganMs)) this.#beginWrite(call);
+    if (caller.share.tryStart(call.commandBytes, beganMs)) this.#beginWrite(call);
     else caller.share.wait(call.commandBytes, () => this.#beginWrite(call));
   }
 
@@ -125,7 +125,7 @@ export class Connection implements ServiceConnection {
     const { closed, share } = this.#client;
     if (closed) return;
     const nowMs = performance.now();
-    if (share.begins(REQUEST_OVERHEAD_BYTES, nowMs)) this.#beginRead(read, nowMs);
+    if (share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) this.#beginRead(read, nowMs);
     else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, nowMs));
   }
 
@@ -152,7 +152,7 @@ export class Connection implements ServiceConnection {
       if (serving() === null) call.refused(unavailable(whyNot()));
       else forwarder.add(call, caller.share.isLight);
     };
-    if (caller.share.begins(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
+    if (caller.share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) begin();
     else caller.share.wait(REQUEST_OVERHEAD_BYTES, begin);
   }
 

@@ -6,7 +6,7 @@ import { Op, decodeHelloAnswer, encodeHello, getRequest } from "@raftkv/protocol
 import type { AuthChange } from "@raftkv/protocol";
 import { StoreCorruptError } from "@raftkv/store";
 import { expect } from "chai";
-import { withoutKeys } from "../../dist/auth/without-keys.js";
+import { withoutKeys } from "../../dist/auth/authority.js";
 import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
 import { ReplicaDiffersError } from "../../dist/base/errors.js";
 import { whereOf } from "../../dist/group/replica/checked-part.js";

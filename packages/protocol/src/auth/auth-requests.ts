@@ -135,7 +135,7 @@ function wantKind<Kind>(kinds: readonly Kind[], value: unknown, name: string): K
 
 /** Accepts an empty name, as etcd does. A query for the empty name simply finds nothing. */
 function wantName(value: unknown): string {
-  if (typeof value !== "string") throw new RequestFault(`the name is ${describe(value)}: text is wanted`);
+  if (typeof value !== "string") throw new RequestFault(`the name is ${describe(value)}: text is expected`);
   const limit = AUTH_NAME_BYTES_MAX;
   if (Buffer.byteLength(value) <= limit) return value;
   throw new RequestFault(`the name has more than ${limit} bytes`, { limit });

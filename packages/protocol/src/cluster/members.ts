@@ -220,7 +220,7 @@ function memberFromWire(item: unknown): MemberInfo {
 
 function wantServerId(value: unknown): string {
   if (typeof value === "string" && /^[0-9a-f]{16}$/.test(value)) return value;
-  throw new RequestFault(`the server's id is ${describe(value)}: 16 hex digits or nil are wanted`);
+  throw new RequestFault(`the server's id is ${describe(value)}: 16 hex digits or nil are expected`);
 }
 
 function wantNil(value: unknown, name: string): null {
@@ -238,5 +238,5 @@ function wantAddress(value: unknown): string {
   // `URL.canParse` rejects invalid addresses that the ADDRESS pattern lets through, such as `10.0.0.256:7501`.
   const isAddress = typeof value === "string" && value.length <= 300 && URL.canParse(`ws://${value}`);
   if (isAddress && port >= 1 && port <= 65_535) return value;
-  throw new RequestFault(`the peer address is ${describe(value)}: host:port or [ipv6]:port is wanted`);
+  throw new RequestFault(`the peer address is ${describe(value)}: host:port or [ipv6]:port is expected`);
 }

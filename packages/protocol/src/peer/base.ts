@@ -31,14 +31,14 @@ function configurationFrom(json: string): Configuration {
   try {
     value = JSON.parse(json);
   } catch {
-    throw new ProtocolError(`the configuration is ${describe(json)}: JSON is wanted`);
+    throw new ProtocolError(`the configuration is ${describe(json)}: JSON is expected`);
   }
   if (typeof value !== "object" || value === null) {
-    throw new ProtocolError(`the configuration is ${describe(value)}: an object is wanted`);
+    throw new ProtocolError(`the configuration is ${describe(value)}: an object is expected`);
   }
   const fields = value as Partial<Record<keyof Configuration, unknown>>;
   if (typeof fields.autoLeave !== "boolean") {
-    throw new ProtocolError(`autoLeave is ${describe(fields.autoLeave)}: a boolean is wanted`);
+    throw new ProtocolError(`autoLeave is ${describe(fields.autoLeave)}: a boolean is expected`);
   }
   return {
     voters: servers(fields.voters, "voters"),
@@ -53,7 +53,7 @@ function configurationFrom(json: string): Configuration {
 
 function servers(value: unknown, name: string): ServerId[] {
   if (!Array.isArray(value))
-    throw new ProtocolError(`the ${name} are ${describe(value)}: an array is wanted`);
+    throw new ProtocolError(`the ${name} are ${describe(value)}: an array is expected`);
   return (value as readonly unknown[]).map((id) => text(id, `one of the ${name}`) as ServerId);
 }
 
@@ -70,7 +70,7 @@ function directory(value: unknown): Pick<Configuration, "directory"> {
   if (value === undefined || value === null) return {};
   const { members, removed } = value as Partial<Record<keyof MemberDirectory, unknown>>;
   if (!Array.isArray(members))
-    throw new ProtocolError(`the directory's members are ${describe(members)}: an array is wanted`);
+    throw new ProtocolError(`the directory's members are ${describe(members)}: an array is expected`);
   return {
     directory: { members: (members as readonly unknown[]).map(entry), removed: servers(removed, "removed") },
   };
@@ -82,7 +82,7 @@ function entry(value: unknown): MemberEntry {
   >;
   if (typeof witness !== "boolean" || typeof willVote !== "boolean")
     throw new ProtocolError(
-      `an entry of the directory is ${describe(value)}: its kind and its vote are wanted`,
+      `an entry of the directory is ${describe(value)}: its kind and its vote are expected`,
     );
   return {
     name: text(name, "a member's name"),

@@ -17,7 +17,8 @@ export function floorsToWire(floors: readonly LogFloor[]): readonly unknown[] {
 
 /** @throws {ProtocolError} if the value is malformed (C6). */
 export function floorsFromWire(value: unknown): LogFloor[] {
-  if (!Array.isArray(value)) throw new ProtocolError(`the floors are ${describe(value)}: an array is wanted`);
+  if (!Array.isArray(value))
+    throw new ProtocolError(`the floors are ${describe(value)}: an array is expected`);
   return (value as readonly unknown[]).map((floor) => {
     const [serverId, term, index] = tuple(floor, 3, "a floor");
     return {

@@ -74,16 +74,16 @@ function fieldsOf(bytes: Buffer, kind: number, length: number): readonly unknown
   const fields = tuple(unpackArray(bytes), length, "a frame of the lane forward");
   if (fields[0] === kind) return fields;
   throw new ProtocolError(
-    `a frame of the lane forward begins with ${describe(fields[0])}: ${kind} is wanted`,
+    `a frame of the lane forward begins with ${describe(fields[0])}: ${kind} is expected`,
   );
 }
 
 function bytesOf(value: unknown, name: string): Buffer {
   if (Buffer.isBuffer(value)) return value;
-  throw new ProtocolError(`${name} are ${describe(value)}: bytes are wanted`);
+  throw new ProtocolError(`${name} are ${describe(value)}: bytes are expected`);
 }
 
 function framesOf(value: unknown, name: string): Buffer[] {
   if (Array.isArray(value)) return (value as readonly unknown[]).map((frame) => bytesOf(frame, name));
-  throw new ProtocolError(`${name} are ${describe(value)}: an array is wanted`);
+  throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
 }

@@ -113,7 +113,7 @@ export function decodePeerHello(bytes: Buffer): PeerHello {
   const fields = afterMagic(bytes, 12);
   const lane = ALL_LANES.find((known) => known === fields[4]);
   if (lane === undefined)
-    throw new ProtocolError(`the lane is ${describe(fields[4])}: ${ALL_LANES.join(" or ")} is wanted`);
+    throw new ProtocolError(`the lane is ${describe(fields[4])}: ${ALL_LANES.join(" or ")} is expected`);
   return {
     versionMin: count(fields[1], "the lowest version"),
     versionMax: count(fields[2], "the highest version"),
@@ -137,7 +137,8 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
   if (fields[1] === false) {
     return { accepted: false, code: text(fields[2], "the code"), message: text(fields[3], "the message") };
   }
-  if (fields[1] !== true) throw new ProtocolError(`accepted is ${describe(fields[1])}: a boolean is wanted`);
+  if (fields[1] !== true)
+    throw new ProtocolError(`accepted is ${describe(fields[1])}: a boolean is expected`);
   return { accepted: true, version: count(fields[2], "the version"), ...identityFromWire(fields.slice(3)) };
 }
 
@@ -169,7 +170,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     voters = null,
   ] = fields.slice(5);
   if (!Array.isArray(members))
-    throw new ProtocolError(`the members are ${describe(members)}: an array is wanted`);
+    throw new ProtocolError(`the members are ${describe(members)}: an array is expected`);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
     name: text(fields[1], "the name"),
@@ -194,7 +195,7 @@ function roundsFromWire(value: unknown): FormingRounds {
 function memberFromWire(value: unknown): PeerMember {
   const [name, serverId, peer, client, witness] = tuple(value, 5, "a member");
   if (typeof witness !== "boolean")
-    throw new ProtocolError(`whether a member is a witness is ${describe(witness)}: a boolean is wanted`);
+    throw new ProtocolError(`whether a member is a witness is ${describe(witness)}: a boolean is expected`);
   return {
     name: text(name, "a member's name"),
     serverId: serverId === null ? null : text(serverId, "a member's server id"),

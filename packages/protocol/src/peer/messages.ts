@@ -156,7 +156,7 @@ export function decodePeerFrame(
   const frame = tuple(unpackArray(bytes), 2, "a peer's frame");
   const items = frame[1];
   if (!Array.isArray(items))
-    throw new ProtocolError(`the messages are ${describe(items)}: an array is wanted`);
+    throw new ProtocolError(`the messages are ${describe(items)}: an array is expected`);
   return {
     group: count(frame[0], "the group") as GroupId,
     messages: (items as readonly unknown[]).map((item) => decodeMessage(item, ends)),

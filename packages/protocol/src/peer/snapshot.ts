@@ -94,7 +94,8 @@ function bodyFrom(code: unknown, fields: readonly unknown[]): SnapshotBody {
       return { kind: "begin", base: baseFromWire(tuple(fields, 1, "a begin")[0]) };
     case CODES.chunk: {
       const [number, chunk] = tuple(fields, 2, "a chunk");
-      if (!Buffer.isBuffer(chunk)) throw new ProtocolError(`a chunk is ${describe(chunk)}: bytes are wanted`);
+      if (!Buffer.isBuffer(chunk))
+        throw new ProtocolError(`a chunk is ${describe(chunk)}: bytes are expected`);
       return { kind: "chunk", number: count(number, "the chunk's number"), bytes: chunk };
     }
     case CODES.ack:

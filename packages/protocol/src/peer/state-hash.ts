@@ -32,10 +32,10 @@ export function encodeStateHash(message: Omit<StateHashMessage, "kind">): Packed
 export function stateHashFrom(fields: readonly unknown[]): StateHashMessage {
   const [group, , index, hash, asks, version] = tuple(fields, 6, "a hash of the state");
   if (!Buffer.isBuffer(hash) || hash.length !== HASH_BYTES)
-    throw new ProtocolError(`a hash is ${describe(hash)}: ${HASH_BYTES} bytes are wanted`);
-  if (typeof asks !== "boolean") throw new ProtocolError(`asks is ${describe(asks)}: a boolean is wanted`);
+    throw new ProtocolError(`a hash is ${describe(hash)}: ${HASH_BYTES} bytes are expected`);
+  if (typeof asks !== "boolean") throw new ProtocolError(`asks is ${describe(asks)}: a boolean is expected`);
   if (typeof version !== "string" || version.length > VERSION_LENGTH_MAX)
-    throw new ProtocolError(`a version is ${describe(version)}: a short text is wanted`);
+    throw new ProtocolError(`a version is ${describe(version)}: a short text is expected`);
   return {
     kind: "stateHash",
     group: count(group, "the group") as GroupId,

@@ -48,10 +48,10 @@ export function keyValuesFromWire(value: unknown): readonly KeyValue[] {
 
 export function bytes(value: unknown, name: string): Buffer {
   if (Buffer.isBuffer(value)) return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: bytes are wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: bytes are expected`);
 }
 
 export function list(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
-  throw new ProtocolError(`${name} are ${describe(value)}: an array is wanted`);
+  throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
 }

@@ -88,7 +88,8 @@ function toNotice(frame: readonly unknown[]): NodeFrame {
 function readReplies(reader: FrameReader, frameLength: number): NodeFrame {
   if (frameLength !== 2) throw wrongLength("a frame of replies", frameLength, 2);
   const length = reader.arrayHead();
-  if (length < 0) throw new ProtocolError(`the replies are ${describe(reader.value(1))}: an array is wanted`);
+  if (length < 0)
+    throw new ProtocolError(`the replies are ${describe(reader.value(1))}: an array is expected`);
   const replies: Reply[] = [];
   while (replies.length < length) replies.push(readReply(reader));
   return { kind: "replies", replies };
@@ -96,7 +97,7 @@ function readReplies(reader: FrameReader, frameLength: number): NodeFrame {
 
 function readReply(reader: FrameReader): Reply {
   const length = reader.arrayHead();
-  if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is wanted`);
+  if (length < 0) throw new ProtocolError(`a reply is ${describe(reader.value(2))}: an array is expected`);
   if (length !== RANGE_REPLY_FIELDS) return toReply(reader.values(length, 3));
   // A range reply's last field may hold thousands of entries. `readColumns` reads them without an object per entry.
   const fields = reader.values(length - 1, 3);
@@ -112,7 +113,7 @@ function readReply(reader: FrameReader): Reply {
 }
 
 function wrongLength(name: string, length: number, wanted: number): ProtocolError {
-  return new ProtocolError(`${name} is an array of ${length}: an array of ${wanted} is wanted`);
+  return new ProtocolError(`${name} is an array of ${length}: an array of ${wanted} is expected`);
 }
 
 function toReply(fields: readonly unknown[]): Reply {

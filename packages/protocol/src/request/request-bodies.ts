@@ -242,18 +242,18 @@ function toRareBody(
 function wantPredecessor(value: unknown, requestId: number): number {
   const predecessor = wantCount(value, "the predecessor");
   if (predecessor < requestId) return predecessor;
-  throw new RequestFault(`the predecessor is ${predecessor}: a number below ${requestId} is wanted`);
+  throw new RequestFault(`the predecessor is ${predecessor}: a number below ${requestId} is expected`);
 }
 
 function wantLeaseId(value: unknown): bigint {
   const id = Buffer.isBuffer(value) && value.length === LEASE_BYTES ? value.readBigInt64BE() : 0n;
   if (id !== 0n) return id;
-  throw new RequestFault(`the lease's id is ${describe(value)}: 8 bytes are wanted, not all zero`);
+  throw new RequestFault(`the lease's id is ${describe(value)}: 8 bytes are expected, not all zero`);
 }
 
 function wantPage(value: unknown): Buffer {
   if (Buffer.isBuffer(value) && value.length >= LEASE_BYTES) return value;
-  throw new RequestFault(`the page is ${describe(value)}: nil is wanted, or what the last reply gave`);
+  throw new RequestFault(`the page is ${describe(value)}: nil is expected, or what the last reply gave`);
 }
 
 function wantConsistency(value: unknown): boolean {

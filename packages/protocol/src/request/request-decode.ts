@@ -34,20 +34,20 @@ export function decodeClientFrame(bytes: Buffer, limits: Limits): ClientFrame {
   const session = frame[1] === null ? null : toSession(frame[1]);
   const items = frame[2];
   if (!Array.isArray(items))
-    throw new ProtocolError(`the requests are ${describe(items)}: an array is wanted`);
+    throw new ProtocolError(`the requests are ${describe(items)}: an array is expected`);
   if (items.length > limits.frameRequests) {
     throw new ProtocolError(`a frame of ${items.length} requests: ${limits.frameRequests} are allowed`);
   }
   const requests: ClientRequest[] = [];
   const refused: RefusedRequest[] = [];
   for (const item of items as readonly unknown[]) {
-    if (!Array.isArray(item)) throw new ProtocolError(`a request is ${describe(item)}: an array is wanted`);
+    if (!Array.isArray(item)) throw new ProtocolError(`a request is ${describe(item)}: an array is expected`);
     const fields = item as readonly unknown[];
     const requestId = fields[0];
     // A request without an id cannot be answered, so the connection must be closed.
     if (!isCount(requestId) || requestId === 0) {
       throw new ProtocolError(
-        `a request's number is ${describe(requestId)}: a whole number from 1 is wanted`,
+        `a request's number is ${describe(requestId)}: a whole number from 1 is expected`,
       );
     }
     operations.left -= 1;
@@ -71,7 +71,7 @@ function toSession(value: unknown): SessionPlace {
   if (!isCount(session) || session === 0 || !isCount(answeredBelow)) {
     throw new ProtocolError(
       `the session's place is [${describe(session)}, ${describe(answeredBelow)}]: ` +
-        "a session's id and the number below which every write was answered are wanted",
+        "a session's id and the number below which every write was answered are expected",
     );
   }
   return { session, answeredBelow };

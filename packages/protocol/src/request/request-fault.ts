@@ -23,7 +23,8 @@ export function tooLargeMessage(what: "key" | "value", bytes: number, limit: num
 }
 
 export function wantBytes(value: unknown, what: "key" | "value", limit: number): Buffer {
-  if (!Buffer.isBuffer(value)) throw new RequestFault(`the ${what} is ${describe(value)}: bytes are wanted`);
+  if (!Buffer.isBuffer(value))
+    throw new RequestFault(`the ${what} is ${describe(value)}: bytes are expected`);
   if (value.length > limit) throw new RequestFault(tooLargeMessage(what, value.length, limit), { limit });
   return value;
 }
@@ -31,26 +32,26 @@ export function wantBytes(value: unknown, what: "key" | "value", limit: number):
 export function wantCount(value: unknown, name: string, max = Number.MAX_SAFE_INTEGER): number {
   if (isCount(value) && value <= max) return value;
   const upTo = max === Number.MAX_SAFE_INTEGER ? "2^53 - 1" : String(max);
-  throw new RequestFault(`${name} is ${describe(value)}: a whole number from 0 to ${upTo} is wanted`);
+  throw new RequestFault(`${name} is ${describe(value)}: a whole number from 0 to ${upTo} is expected`);
 }
 
 /** Like `wantCount`, but rejects 0, which is never a valid id. */
 export function wantId(value: unknown, name: string, max = Number.MAX_SAFE_INTEGER): number {
   if (value !== 0) return wantCount(value, name, max);
-  throw new RequestFault(`${name} is 0: a whole number from 1 is wanted`);
+  throw new RequestFault(`${name} is 0: a whole number from 1 is expected`);
 }
 
 export function wantArray(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
-  throw new RequestFault(`${name} are ${describe(value)}: an array is wanted`);
+  throw new RequestFault(`${name} are ${describe(value)}: an array is expected`);
 }
 
 export function wantTuple(value: unknown, length: number, name: string): readonly unknown[] {
   if (Array.isArray(value) && value.length === length) return value as readonly unknown[];
-  throw new RequestFault(`${name} is ${describe(value)}: an array of ${length} is wanted`);
+  throw new RequestFault(`${name} is ${describe(value)}: an array of ${length} is expected`);
 }
 
 export function wantBoolean(value: unknown, name: string): boolean {
   if (typeof value === "boolean") return value;
-  throw new RequestFault(`${name} is ${describe(value)}: a boolean is wanted`);
+  throw new RequestFault(`${name} is ${describe(value)}: a boolean is expected`);
 }

@@ -90,7 +90,8 @@ export function wantAppend(fields: readonly unknown[], at: number, limits: Limit
 }
 
 function wantRecords(value: unknown, limits: Limits): Buffer {
-  if (!Buffer.isBuffer(value)) throw new RequestFault(`the records are ${describe(value)}: bytes are wanted`);
+  if (!Buffer.isBuffer(value))
+    throw new RequestFault(`the records are ${describe(value)}: bytes are expected`);
   const allowed = appendLimitsOf(limits);
   if (value.length > allowed.bytes) throw tooMany(value.length, "bytes", allowed.bytes, "append-bytes");
   const found = measureRecords(value);
@@ -118,7 +119,7 @@ export function wantStreamName(value: unknown): Buffer {
 
 /** @throws {RequestFault} */
 export function wantShort(value: unknown, name: string, limit: number): Buffer {
-  if (!Buffer.isBuffer(value)) throw new RequestFault(`${name} is ${describe(value)}: bytes are wanted`);
+  if (!Buffer.isBuffer(value)) throw new RequestFault(`${name} is ${describe(value)}: bytes are expected`);
   if (value.length <= limit) return value;
   throw new RequestFault(`${name} has ${value.length} bytes, the cluster takes ${limit}`, { limit });
 }

@@ -24,7 +24,7 @@ export function wantRange(start: unknown, end: unknown, limits: Limits): KeyRang
   const from = wantBytes(start, "key", bytesMax);
   if (end === true) return { start: from, end: null };
   if (!Buffer.isBuffer(end)) {
-    throw new RequestFault(`the range's end is ${describe(end)}: bytes, nil or true are wanted`);
+    throw new RequestFault(`the range's end is ${describe(end)}: bytes, nil or true are expected`);
   }
   const to = wantBytes(end, "key", bytesMax);
   if (Buffer.compare(from, to) >= 0) throw new RequestFault("the range ends at or before its start");
@@ -51,7 +51,7 @@ export function selectionFromWire(range: KeyRange, fields: readonly unknown[], a
 export function wantIncrement(fields: readonly unknown[], at: number, limits: Limits): TxnIncrement {
   const by = fields[at + 1];
   if (typeof by !== "number" || !Number.isSafeInteger(by))
-    throw new RequestFault(`the amount of an increment is ${describe(by)}: a safe integer is wanted`);
+    throw new RequestFault(`the amount of an increment is ${describe(by)}: a safe integer is expected`);
   const ttlMs = wantCount(fields[at + 2], "the time to live", TTL_MS_MAX);
   return { kind: "increment", key: wantKey(fields[at], limits), by, ttlMs };
 }

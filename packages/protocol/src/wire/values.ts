@@ -36,25 +36,25 @@ export function isCount(value: unknown): value is number {
 
 export function count(value: unknown, name: string): number {
   if (isCount(value)) return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: a whole number from 0 to 2^53 - 1 is wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: a whole number from 0 to 2^53 - 1 is expected`);
 }
 
 export function text(value: unknown, name: string): string {
   if (typeof value === "string") return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: a string is wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: a string is expected`);
 }
 
 export function tuple(value: unknown, length: number, name: string): readonly unknown[] {
   if (Array.isArray(value) && value.length === length) return value as readonly unknown[];
-  throw new ProtocolError(`${name} is ${describe(value)}: an array of ${length} is wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: an array of ${length} is expected`);
 }
 
 export function boolean(value: unknown, name: string): boolean {
   if (typeof value === "boolean") return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: a boolean is wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: a boolean is expected`);
 }
 
 export function integer(value: unknown, name: string): number {
   if (Number.isSafeInteger(value)) return value as number;
-  throw new ProtocolError(`${name} is ${describe(value)}: a safe integer is wanted`);
+  throw new ProtocolError(`${name} is ${describe(value)}: a safe integer is expected`);
 }

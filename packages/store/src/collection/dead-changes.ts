@@ -5,7 +5,6 @@ import type { Database, DatabaseBatch } from "../disk/database.js";
 import type { Garbage } from "./garbage.js";
 import { MARK, changeKey, revisionOfChange } from "../record/record-keys.js";
 import { Removals } from "./removals.js";
-import { RevisionBits } from "./revision-bits.js";
 
 /** Limits the memory used by the keys of unpacked changes that await removal (C7). */
 const SINGLE_BYTES_MAX = 16 * 1024 * 1024;
@@ -183,5 +182,34 @@ export class DeadChanges {
     if (left.length === 0) removals.del(key);
     else if (left.length <= dead.length) removals.put(key, Buffer.concat(left));
     else for (const each of dead) removals.put(each, MARK);
+  }
+}
+
+/** A bitmap of the revisions in [from, to). `from` must be a multiple of 8, the number of revisions in a pack. */
+class RevisionBits {
+  readonly #from: number;
+  readonly #bytes: Uint8Array;
+
+  constructor(from: number, to: number) {
+    this.#from = from;
+    this.#bytes = new Uint8Array(Math.ceil((to - from) / PACK_REVISIONS));
+  }
+
+  add(revision: number): void {
+    const at = revision - this.#from;
+    this.#bytes[at >>> 3] = (this.#bytes[at >>> 3] ?? 0) | (1 << (at & 7));
+  }
+
+  addPack(first: number): void {
+    this.#bytes[(first - this.#from) >>> 3] = 0xff;
+  }
+
+  has(revision: number): boolean {
+    const at = revision - this.#from;
+    return at >= 0 && ((this.#bytes[at >>> 3] ?? 0) & (1 << (at & 7))) !== 0;
+  }
+
+  ofPack(first: number): number {
+    return this.#bytes[(first - this.#from) >>> 3] ?? 0;
   }
 }

@@ -24,7 +24,7 @@ export const MUTANTS: readonly Mutant[] = [
     "return pending === null || this.modRevision <= pending ? 1 : 2;",
     "return pending === null || pending >= 0 ? 1 : 2;",
   ]),
-  mutant("S1", "a latest version is written although its change is not durable", "checkpoint/flush.ts", [
+  mutant("S1", "a latest version is written although its change is not durable", "checkpoint/flusher.ts", [
     "  await makeDurable(source);\n",
     "  await source.queue.drained();\n",
   ]),
@@ -46,7 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
     "checkpoint/return-to-checkpoint.ts",
     ["latestRevision <= checkpoint.revision", "latestRevision >= 0"],
   ),
-  mutant("S3", "tables are said to be older than they are", "checkpoint/flush.ts", [
+  mutant("S3", "tables are said to be older than they are", "checkpoint/flusher.ts", [
     "immutableRevision);",
     "0);",
   ]),

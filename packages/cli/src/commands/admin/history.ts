@@ -89,7 +89,7 @@ function textOf(name: string, { bytes, keepMs, source, storeBytes }: HistoryStat
   return `history is kept ${limit}, ${from}; it is about ${percent} % of the store (${size} on ${name})`;
 }
 
-export function historyCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function historyCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "history [limit]",
     "show or set how long old revisions are kept",
@@ -99,8 +99,6 @@ export function historyCommand(parser: Argv, context: Context, chosen: Chosen): 
         .example("$0 admin history", "show the limit, and how much of the store is history")
         .example("$0 admin history 1h", "discard older history from now on, whatever the nodes' settings")
         .example("$0 admin history unset", "return to the nodes' --history-keep-ms"),
-    (argv) => {
-      chosen.action = () => history(context, argv);
-    },
+    chosen.runs(history),
   );
 }

@@ -38,8 +38,8 @@ async function leases(context: Context, argv: LeasesOptions): Promise<ExitCode> 
   return EXIT.done;
 }
 
-function marginOf(shielded: string): number {
-  const margin = wholeNumber("--margin", shielded, 1);
+function marginOf(escaped: string): number {
+  const margin = wholeNumber("--margin", escaped, 1);
   if (margin <= LEASE_MARGIN_PERCENT_MAX) return margin;
   throw usageError(
     `--margin is "${margin}", but must be a whole number from 1 to ${LEASE_MARGIN_PERCENT_MAX}`,
@@ -61,7 +61,7 @@ function textOf({ remainingMs, settings }: LeaderLeasesStatus): string {
   return `on: election timeout ${settings.electionTimeoutMs} ms, margin ${settings.marginPercent} %; ${now}`;
 }
 
-export function leasesCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function leasesCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "leases [switch]",
     "show or set whether the leader serves reads without contacting a majority",
@@ -82,8 +82,6 @@ export function leasesCommand(parser: Argv, context: Context, chosen: Chosen): A
         .example("$0 admin leases", "show the current setting")
         .example("$0 admin leases on --margin 25", "applies to the current leader and all later ones")
         .example("$0 admin leases off", "confirm every linearizable read with a majority"),
-    (argv) => {
-      chosen.action = () => leases(context, argv);
-    },
+    chosen.runs(leases),
   );
 }

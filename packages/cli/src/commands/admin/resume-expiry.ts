@@ -52,7 +52,7 @@ function isStillHeld(body: string): boolean {
   return (JSON.parse(body) as { readonly expiryHeld: boolean }).expiryHeld;
 }
 
-export function resumeExpiryCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function resumeExpiryCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "resume-expiry",
     "resume expiry and stream trimming after a restore with --hold-expiry",
@@ -61,8 +61,6 @@ export function resumeExpiryCommand(parser: Argv, context: Context, chosen: Chos
         "$0 admin resume-expiry",
         "overdue keys, leases and records are deleted immediately",
       ),
-    (argv) => {
-      chosen.action = () => resumeExpiry(context, argv);
-    },
+    chosen.runs(resumeExpiry),
   );
 }

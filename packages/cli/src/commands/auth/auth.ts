@@ -45,8 +45,8 @@ async function createRoot(auth: Auth, options: { readonly timeoutMs: number }): 
   await auth.grant("root", "root", options);
 }
 
-export function authCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
-  const tell = (json: boolean, status: { readonly enabled: boolean }): ExitCode =>
+export function authCommands(parser: Argv, chosen: Chosen): Argv {
+  const tell = (context: Context, json: boolean, status: { readonly enabled: boolean }): ExitCode =>
     sayDone(context, json, `authentication is ${status.enabled ? "on" : "off"}`, status);
   return parser
     .usage("$0 auth <command>\n\nControls whether clients must log in.")
@@ -62,30 +62,26 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           )
           .example("$0 auth enable", "requires a user root with the role root")
           .example("$0 auth enable --create-root", "with the client folder of root from `raftkv setup`"),
-      (argv) => {
-        chosen.action = async () => {
-          await withAuth(context, argv, async (auth, options) => {
-            if (argv.createRoot) await createRoot(auth, options);
-            await auth.enable({ ...options, force: argv.force });
-          });
-          // This is the first command that a new cluster answers, so its folders must form no other from here on.
-          await keepSetupCurrent(context, () =>
-            withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
-          );
-          return tell(argv.json, { enabled: true });
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        await withAuth(context, argv, async (auth, options) => {
+          if (argv.createRoot) await createRoot(auth, options);
+          await auth.enable({ ...options, force: argv.force });
+        });
+        // This is the first command that a new cluster answers, so its folders must form no other from here on.
+        await keepSetupCurrent(context, () =>
+          withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
+        );
+        return tell(context, argv.json, { enabled: true });
+      }),
     )
     .command(
       "disable",
       "let any client read and write every key; users and roles are kept",
       (command) => clusterOptions(command).example("$0 auth disable --user root", "prompts for the password"),
-      (argv) => {
-        chosen.action = async () => {
-          await withAuth(context, argv, (auth, options) => auth.disable(options));
-          return tell(argv.json, { enabled: false });
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        await withAuth(context, argv, (auth, options) => auth.disable(options));
+        return tell(context, argv.json, { enabled: false });
+      }),
     )
     .command(
       "status",
@@ -95,10 +91,9 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           "$0 auth status --json",
           "includes the number of changes to users and roles",
         ),
-      (argv) => {
-        chosen.action = async () =>
-          tell(argv.json, await withAuth(context, argv, (auth, options) => auth.status(options)));
-      },
+      chosen.runs(async (context, argv) =>
+        tell(context, argv.json, await withAuth(context, argv, (auth, options) => auth.status(options))),
+      ),
     )
     .command(
       "whoami",
@@ -108,15 +103,13 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           "$0 auth whoami --user billing",
           "check a password before auth enable",
         ),
-      (argv) => {
-        chosen.action = async () => {
-          const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
-          if (user !== null) return sayDone(context, argv.json, user, { user });
-          const isTried = (await findLogin(argv, context)) !== null;
-          const why = isTried ? "the name or the password is wrong" : "give --user, or a user's certificate";
-          throw new CliError("UNAUTHENTICATED", EXIT.refused, `not logged in: ${why}`);
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const user = await withAuth(context, argv, (auth, options) => auth.whoami(options));
+        if (user !== null) return sayDone(context, argv.json, user, { user });
+        const isTried = (await findLogin(argv, context)) !== null;
+        const why = isTried ? "the name or the password is wrong" : "give --user, or a user's certificate";
+        throw new CliError("UNAUTHENTICATED", EXIT.refused, `not logged in: ${why}`);
+      }),
     )
     .command(
       "reset-root",
@@ -130,9 +123,7 @@ export function authCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           .option("new-password-file", newPasswordOption)
           .option("json", jsonOption)
           .example("$0 auth reset-root --data-dir /var/lib/raftkv/n1", "then start the node as usual"),
-      (argv) => {
-        chosen.action = () => resetRoot(context, argv);
-      },
+      chosen.runs(resetRoot),
     )
     .demandCommand(1, "auth needs a command: enable, disable, status, whoami or reset-root");
 }

@@ -23,8 +23,8 @@ export function namedOptions<T>(parser: Argv<T>, what: "user" | "role") {
   });
 }
 
-export function nameOf(what: string, shielded: string): string {
-  const name = textArgument(what, shielded);
+export function nameOf(what: string, escaped: string): string {
+  const name = textArgument(what, escaped);
   if (name === "") throw usageError(`${what} is empty`);
   return name;
 }

@@ -103,7 +103,7 @@ async function change(
   return sayDone(context, argv.json, `${how === "addRole" ? "added" : "deleted"} role ${role}`, { role });
 }
 
-export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function roleCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 role <command>\n\nManages roles, which define the keys that users may read and write.")
     .command(
@@ -111,9 +111,7 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
       "add a role with no permissions",
       (command) =>
         namedOptions(command, "role").example("$0 role add invoices", "typically one role per service"),
-      (argv) => {
-        chosen.action = () => change(context, argv, "addRole");
-      },
+      chosen.runs((context, argv) => change(context, argv, "addRole")),
     )
     .command(
       "list",
@@ -122,9 +120,7 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         clusterOptions(command)
           .option("key-encoding", encodingOption("keys"))
           .example("$0 role list", "one row per permission"),
-      (argv) => {
-        chosen.action = () => show(context, argv, null);
-      },
+      chosen.runs((context, argv) => show(context, argv, null)),
     )
     .command(
       "show <name>",
@@ -133,9 +129,7 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
         namedOptions(command, "role")
           .option("key-encoding", encodingOption("keys"))
           .example("$0 role show invoices", "users may view their own roles"),
-      (argv) => {
-        chosen.action = () => show(context, argv, nameOf("NAME", argv.name));
-      },
+      chosen.runs((context, argv) => show(context, argv, nameOf("NAME", argv.name))),
     )
     .command(
       "allow <name> <access> <key> [end]",
@@ -151,18 +145,14 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
             "$0 role allow shop append outbox/ --prefix",
             "may append to these streams, but not trim or delete them",
           ),
-      (argv) => {
-        chosen.action = () => allow(context, argv);
-      },
+      chosen.runs(allow),
     )
     .command(
       "deny <name> <key> [end]",
       "revoke the permission for exactly these keys",
       (command) =>
         keysOptions(command).example("$0 role deny invoices invoices/ --prefix", "takes effect immediately"),
-      (argv) => {
-        chosen.action = () => deny(context, argv);
-      },
+      chosen.runs(deny),
     )
     .command(
       "delete <name>",
@@ -172,9 +162,7 @@ export function roleCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           "$0 role delete invoices",
           "also revokes the role from its users",
         ),
-      (argv) => {
-        chosen.action = () => change(context, argv, "deleteRole");
-      },
+      chosen.runs((context, argv) => change(context, argv, "deleteRole")),
     )
     .demandCommand(1, "role needs a command: add, list, show, allow, deny or delete");
 }

@@ -70,37 +70,32 @@ async function sayUsers(context: Context, json: boolean, found: UserInfo | reado
   return EXIT.done;
 }
 
-export function userCommands(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function userCommands(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 user <command>\n\nManages users and their roles.")
     .command(
       "add <name>",
       "add a user with no roles",
       (command) => passwordOptions(command).example("$0 user add billing", "prompts for the password twice"),
-      (argv) => {
-        chosen.action = () => setPassword(context, argv, true);
-      },
+      chosen.runs((context, argv) => setPassword(context, argv, true)),
     )
     .command(
       "list",
       "list all users and their roles",
       (command) => clusterOptions(command).example("$0 user list", "one row per user"),
-      (argv) => {
-        chosen.action = async () =>
-          sayUsers(context, argv.json, await withAuth(context, argv, (auth, options) => auth.users(options)));
-      },
+      chosen.runs(async (context, argv) =>
+        sayUsers(context, argv.json, await withAuth(context, argv, (auth, options) => auth.users(options))),
+      ),
     )
     .command(
       "show <name>",
       "show a user's roles",
       (command) => namedOptions(command, "user").example("$0 user show billing", "users may view themselves"),
-      (argv) => {
-        chosen.action = async () => {
-          const name = nameOf("NAME", argv.name);
-          const user = await withAuth(context, argv, (auth, options) => auth.user(name, options));
-          return sayUsers(context, argv.json, user);
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const name = nameOf("NAME", argv.name);
+        const user = await withAuth(context, argv, (auth, options) => auth.user(name, options));
+        return sayUsers(context, argv.json, user);
+      }),
     )
     .command(
       "passwd <name>",
@@ -110,40 +105,32 @@ export function userCommands(parser: Argv, context: Context, chosen: Chosen): Ar
           "$0 user passwd billing --new-password-file new.txt",
           "without a prompt",
         ),
-      (argv) => {
-        chosen.action = () => setPassword(context, argv, false);
-      },
+      chosen.runs((context, argv) => setPassword(context, argv, false)),
     )
     .command(
       "grant <name> <role>",
       "grant a role to a user",
       (command) =>
         roleOptions(command).example("$0 user grant root root", "the role root has every permission"),
-      (argv) => {
-        chosen.action = () => setRole(context, argv, "grant");
-      },
+      chosen.runs((context, argv) => setRole(context, argv, "grant")),
     )
     .command(
       "revoke <name> <role>",
       "revoke a role from a user",
       (command) =>
         roleOptions(command).example("$0 user revoke billing invoices", "takes effect immediately"),
-      (argv) => {
-        chosen.action = () => setRole(context, argv, "revoke");
-      },
+      chosen.runs((context, argv) => setRole(context, argv, "revoke")),
     )
     .command(
       "delete <name>",
       "delete a user and log the user out",
       (command) =>
         namedOptions(command, "user").example("$0 user delete billing", "the user's keys are not deleted"),
-      (argv) => {
-        chosen.action = async () => {
-          const user = nameOf("NAME", argv.name);
-          await withAuth(context, argv, (auth, options) => auth.deleteUser(user, options));
-          return sayDone(context, argv.json, `deleted user ${user}`, { user });
-        };
-      },
+      chosen.runs(async (context, argv) => {
+        const user = nameOf("NAME", argv.name);
+        await withAuth(context, argv, (auth, options) => auth.deleteUser(user, options));
+        return sayDone(context, argv.json, `deleted user ${user}`, { user });
+      }),
     )
     .demandCommand(1, "user needs a command: add, list, show, passwd, grant, revoke or delete");
 }

@@ -60,7 +60,7 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function delCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function delCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "del <key> [end]",
     "delete a key, or a range of keys at one revision",
@@ -75,8 +75,6 @@ export function delCommand(parser: Argv, context: Context, chosen: Chosen): Argv
         .example("$0 kv del user/ --prefix", "all keys that start with `user/`")
         .example("$0 kv del log/ --prefix --in-steps", "millions of keys; run it again if it is interrupted")
         .example("$0 kv del a c", "all keys from `a` up to, but excluding, `c`"),
-    (argv) => {
-      chosen.action = () => del(context, argv);
-    },
+    chosen.runs(del),
   );
 }

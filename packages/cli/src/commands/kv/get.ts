@@ -1,7 +1,7 @@
 import type { Argv } from "yargs";
 import { argumentBytes, encodedBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
+import type { Chosen } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { keyValueJson } from "../../export/key-value-text.js";
@@ -14,7 +14,7 @@ export function keyNotFound(): CliError {
   return new CliError("KEY_NOT_FOUND", EXIT.negative, "key not found");
 }
 
-export function getCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function getCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "get <key>",
     "print the value of a key, byte for byte",
@@ -24,19 +24,17 @@ export function getCommand(parser: Argv, context: Context, chosen: Chosen): Argv
         .example("$0 kv get photo > photo.jpg", "save the value to a file")
         .example("$0 kv get greeting --revision 7", "the value at revision 7")
         .example("$0 kv get greeting --json", "include the revisions and the version"),
-    (argv) => {
-      chosen.action = async () => {
-        const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
-        const revision = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
-        const { consistency } = argv;
-        const found = await withClient(context, argv, (client, timeoutMs) =>
-          client.get(key, { consistency, revision, timeoutMs }),
-        );
-        if (found === null) throw keyNotFound();
-        if (argv.json) sayJson(context, keyValueJson(found));
-        else sayBytes(context, encodedBytes(found.value, argv.valueEncoding));
-        return EXIT.done;
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
+      const revision = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
+      const { consistency } = argv;
+      const found = await withClient(context, argv, (client, timeoutMs) =>
+        client.get(key, { consistency, revision, timeoutMs }),
+      );
+      if (found === null) throw keyNotFound();
+      if (argv.json) sayJson(context, keyValueJson(found));
+      else sayBytes(context, encodedBytes(found.value, argv.valueEncoding));
+      return EXIT.done;
+    }),
   );
 }

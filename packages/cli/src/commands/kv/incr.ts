@@ -40,7 +40,7 @@ async function incr(context: Context, argv: IncrArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function incrCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function incrCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "incr <key> [by]",
     "increment the number in a key and print the result",
@@ -52,8 +52,6 @@ export function incrCommand(parser: Argv, context: Context, chosen: Chosen): Arg
         .example("$0 kv incr visits", "a missing key counts as 0")
         .example("$0 kv incr stock/12 -3", "subtract 3")
         .example("$0 kv incr calls/alice --ttl 1m", "count calls for one minute, as a rate limit"),
-    (argv) => {
-      chosen.action = () => incr(context, argv);
-    },
+    chosen.runs(incr),
   );
 }

@@ -60,7 +60,7 @@ async function put(context: Context, argv: PutArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function putCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function putCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "put <key> <value>",
     "set a key",
@@ -80,8 +80,6 @@ export function putCommand(parser: Argv, context: Context, chosen: Chosen): Argv
         )
         .example("$0 kv put session/7 alice --ttl 30m", "deleted after 30 minutes unless it is put again")
         .example("$0 kv put flags 00ff --value-encoding hex", "store two bytes given in hex"),
-    (argv) => {
-      chosen.action = () => put(context, argv);
-    },
+    chosen.runs(put),
   );
 }

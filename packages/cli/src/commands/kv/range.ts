@@ -3,20 +3,19 @@ import type { Argv } from "yargs";
 import { encodedBytes, shownBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
+import type { Chosen, Context, Output } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { keyRangeOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { keyValueLine, lineOf } from "../../export/key-value-text.js";
+import { keyValueJson, keyValueLine, lineOf } from "../../export/key-value-text.js";
 import type { Encodings, FoundKey } from "../../export/key-value-text.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayChunk, sayJson, sayTable } from "../../output/output.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "../../export/chunks.js";
 import { CHUNKS, rangeOptions, readOptions } from "./options.js";
-import { sayRangePages } from "./range-json.js";
 
 interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings {
   readonly key: string | undefined;
@@ -110,7 +109,7 @@ async function rangeAction(context: Context, argv: RangeArguments): Promise<Exit
   return EXIT.done;
 }
 
-export function rangeCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function rangeCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "range [key] [end]",
     "list keys in byte order, at one revision",
@@ -141,8 +140,30 @@ export function rangeCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         )
         .example("$0 kv range --count-only", "count all keys")
         .example("$0 kv range --keys-only --revision 7", "all keys that existed at revision 7"),
-    (argv) => {
-      chosen.action = () => rangeAction(context, argv);
-    },
+    chosen.runs(rangeAction),
   );
+}
+
+/**
+ * Prints a range as one JSON object, `{"revision":7,"entries":[…],"more":false}`. It writes one page at a time with
+ * backpressure, because the range may not fit in memory. Nothing is printed if the first page fails.
+ */
+export async function sayRangePages(
+  output: Output,
+  pages: AsyncIterable<RangeResult<Uint8Array>>,
+): Promise<void> {
+  let isBegun = false;
+  let separator = "";
+  let isMore = false;
+  for await (const { entries, more, revision } of pages) {
+    let text = isBegun ? "" : `{"revision":${revision},"entries":[`;
+    for (const kv of entries) {
+      text += `${separator}${JSON.stringify(keyValueJson(kv))}`;
+      separator = ",";
+    }
+    await sayChunk(output, text);
+    isBegun = true;
+    isMore = more;
+  }
+  await sayChunk(output, `],"more":${isMore}}\n`);
 }

@@ -102,7 +102,7 @@ function report(context: Context, result: TxnResult<Uint8Array>, argv: ClusterOp
   return succeeded ? EXIT.done : EXIT.negative;
 }
 
-export function txnCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function txnCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "txn",
     "run an atomic transaction from standard input",
@@ -121,15 +121,13 @@ export function txnCommand(parser: Argv, context: Context, chosen: Chosen): Argv
           `echo '{"then":[{"op":"put","key":"a","value":"1"},{"op":"del","key":"b"}]}' | $0 kv txn --json`,
           "two changes at one revision",
         ),
-    (argv) => {
-      chosen.action = async () => {
-        const plan = await readPlan(context, argv);
-        const result = await withClient(context, argv, async (client, timeoutMs) => {
-          const { txn } = await txnOf(client, plan);
-          return txn.commit({ timeoutMs });
-        });
-        return report(context, result, argv);
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const plan = await readPlan(context, argv);
+      const result = await withClient(context, argv, async (client, timeoutMs) => {
+        const { txn } = await txnOf(client, plan);
+        return txn.commit({ timeoutMs });
+      });
+      return report(context, result, argv);
+    }),
   );
 }

@@ -94,7 +94,7 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
   return EXIT.done;
 }
 
-export function watchCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function watchCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "watch <key> [end]",
     "print every change once, in order, as it happens",
@@ -113,8 +113,6 @@ export function watchCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         .example("$0 kv watch greeting", "until Ctrl-C")
         .example("$0 kv watch user/ --prefix --from-revision 12", "all changes from revision 12 onwards")
         .example("$0 kv watch jobs/ --prefix --put --count 1 --json", "the next put, as JSON"),
-    (argv) => {
-      chosen.action = () => watch(context, argv);
-    },
+    chosen.runs(watch),
   );
 }

@@ -142,7 +142,7 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
   return EXIT.done;
 }
 
-export function appendCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function appendCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "append <name>",
     "append each line of standard input as a record",
@@ -169,8 +169,6 @@ export function appendCommand(parser: Argv, context: Context, chosen: Chosen): A
         .example("echo paid | $0 stream append orders", "one record")
         .example("tail -F app.log | $0 stream append logs", "until Ctrl-C")
         .example("$0 stream append orders --match-seq 0 < orders.jsonl", "fails unless the stream is new"),
-    (argv) => {
-      chosen.action = () => append(context, argv);
-    },
+    chosen.runs(append),
   );
 }

@@ -1,6 +1,6 @@
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
+import type { Chosen } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
@@ -9,7 +9,7 @@ import { flagOption } from "../../input/shared-options.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 import { streamNotFound } from "./show.js";
 
-export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function trimCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "trim <name> <seq>",
     "delete the records before a sequence number",
@@ -17,21 +17,19 @@ export function trimCommand(parser: Argv, context: Context, chosen: Chosen): Arg
       streamOptions(command)
         .positional("seq", { type: "string", demandOption: true, describe: "the first record to keep" })
         .example("$0 stream trim orders 1000", "delete records 0 to 999"),
-    (argv) => {
-      chosen.action = async () => {
-        const [name, seq] = [nonEmptyText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
-        const info = await withClient(context, argv, (client, timeoutMs) =>
-          client.stream(name).trim(seq, { timeoutMs }),
-        );
-        if (argv.json) sayJson(context, info);
-        else say(context, `trimmed below ${info.first}, ${counted(info.next - info.first, "record")} left`);
-        return EXIT.done;
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const [name, seq] = [nonEmptyText("NAME", argv.name), wholeNumber("SEQ", argv.seq)];
+      const info = await withClient(context, argv, (client, timeoutMs) =>
+        client.stream(name).trim(seq, { timeoutMs }),
+      );
+      if (argv.json) sayJson(context, info);
+      else say(context, `trimmed below ${info.first}, ${counted(info.next - info.first, "record")} left`);
+      return EXIT.done;
+    }),
   );
 }
 
-export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function fenceCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "fence <name> [token]",
     "set a token, and reject appends that have a different one",
@@ -41,39 +39,35 @@ export function fenceCommand(parser: Argv, context: Context, chosen: Chosen): Ar
         .option("clear", flagOption("remove the fence"))
         .example("$0 stream fence orders writer-2", "`append --fence writer-1` now fails")
         .example("$0 stream fence orders --clear", "accept any token again"),
-    (argv) => {
-      chosen.action = async () => {
-        const name = nonEmptyText("NAME", argv.name);
-        if (argv.clear === (argv.token !== undefined)) throw usageError("give one of TOKEN and --clear");
-        const token = argv.token === undefined ? null : nonEmptyText("TOKEN", argv.token);
-        const info = await withClient(context, argv, (client, timeoutMs) =>
-          client.stream(name).fence(token, { timeoutMs }),
-        );
-        if (argv.json) sayJson(context, info);
-        else say(context, `${token === null ? "fence cleared" : "fenced"}, next record ${info.next}`);
-        return EXIT.done;
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const name = nonEmptyText("NAME", argv.name);
+      if (argv.clear === (argv.token !== undefined)) throw usageError("give one of TOKEN and --clear");
+      const token = argv.token === undefined ? null : nonEmptyText("TOKEN", argv.token);
+      const info = await withClient(context, argv, (client, timeoutMs) =>
+        client.stream(name).fence(token, { timeoutMs }),
+      );
+      if (argv.json) sayJson(context, info);
+      else say(context, `${token === null ? "fence cleared" : "fenced"}, next record ${info.next}`);
+      return EXIT.done;
+    }),
   );
 }
 
-export function deleteCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function deleteCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "delete <name>",
     "delete a stream and its records",
     (command) =>
       streamOptions(command).example("$0 stream delete orders", "exits with 1 if the stream does not exist"),
-    (argv) => {
-      chosen.action = async () => {
-        const name = nonEmptyText("NAME", argv.name);
-        const result = await withClient(context, argv, (client, timeoutMs) =>
-          client.stream(name).delete({ timeoutMs }),
-        );
-        if (!result.deleted) throw streamNotFound(name);
-        if (argv.json) sayJson(context, result);
-        else say(context, "deleted");
-        return EXIT.done;
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const name = nonEmptyText("NAME", argv.name);
+      const result = await withClient(context, argv, (client, timeoutMs) =>
+        client.stream(name).delete({ timeoutMs }),
+      );
+      if (!result.deleted) throw streamNotFound(name);
+      if (argv.json) sayJson(context, result);
+      else say(context, "deleted");
+      return EXIT.done;
+    }),
   );
 }

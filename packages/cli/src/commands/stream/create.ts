@@ -75,7 +75,7 @@ async function create(context: Context, argv: CreateArguments): Promise<ExitCode
   return EXIT.done;
 }
 
-export function createCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function createCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "create <name>",
     "create a stream, or change its settings",
@@ -103,8 +103,6 @@ export function createCommand(parser: Argv, context: Context, chosen: Chosen): A
           "trim at whichever limit is reached first",
         )
         .example("$0 stream create logs --keep 0", "remove the age limit"),
-    (argv) => {
-      chosen.action = () => create(context, argv);
-    },
+    chosen.runs(create),
   );
 }

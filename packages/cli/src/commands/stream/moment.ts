@@ -9,8 +9,8 @@ const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(Z|UTC
  * time unless it has a zone), Unix seconds after `@`, or Unix milliseconds as printed by `--json`.
  * @throws {CliError} USAGE.
  */
-export function parseMoment(option: string, shielded: string, nowMs: number): number {
-  const text = unescapeText(shielded).trim();
+export function parseMoment(option: string, escaped: string, nowMs: number): number {
+  const text = unescapeText(escaped).trim();
   const moment = momentOf(text, nowMs);
   if (Number.isSafeInteger(moment)) return Math.max(0, moment);
   const allowed = "a time ago (10m, 2d), a date (2026-01-31, 2026-01-31T12:00:00Z) or @SECONDS since 1970";

@@ -15,8 +15,8 @@ export function streamOptions<T>(parser: Argv<T>, limit?: string) {
 }
 
 /** Rejects an empty argument, which usually comes from an unset shell variable. @throws {CliError} USAGE. */
-export function nonEmptyText(what: string, shielded: string): string {
-  const text = textArgument(what, shielded);
+export function nonEmptyText(what: string, escaped: string): string {
+  const text = textArgument(what, escaped);
   if (text === "") throw usageError(`${what} is empty`);
   return text;
 }

@@ -67,7 +67,7 @@ async function read(context: Context, argv: ReadArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function readCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function readCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "read <name>",
     "print a stream's records, one per line",
@@ -88,8 +88,6 @@ export function readCommand(parser: Argv, context: Context, chosen: Chosen): Arg
           "$0 stream read orders --since 1h --json",
           "include sequence numbers, timestamps and headers",
         ),
-    (argv) => {
-      chosen.action = () => read(context, argv);
-    },
+    chosen.runs(read),
   );
 }

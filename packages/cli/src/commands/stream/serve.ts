@@ -105,7 +105,7 @@ async function serve(context: Context, argv: ServeArguments): Promise<ExitCode> 
   return EXIT.done;
 }
 
-export function serveCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function serveCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "serve",
     "serve resumable streams over HTTP (Durable Streams)",
@@ -129,8 +129,6 @@ export function serveCommand(parser: Argv, context: Context, chosen: Chosen): Ar
           "$0 stream serve --origins http://localhost:5173",
           "allow the pages of a development server",
         ),
-    (argv) => {
-      chosen.action = () => serve(context, argv);
-    },
+    chosen.runs(serve),
   );
 }

@@ -2,7 +2,7 @@ import type { ConsumerLag, StreamInfo } from "@raftkv/client";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Argv } from "yargs";
 import { withClient } from "../../connect/cluster-request.js";
-import type { Chosen, Context } from "../../base/context.js";
+import type { Chosen } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { shownBytes, textArgument } from "../../input/byte-text.js";
@@ -50,7 +50,7 @@ function infoLines(info: StreamInfo<string>, lag: ConsumerLag | null): string[] 
   return Object.entries(fields).map(([name, value]) => `${name.padEnd(width)}  ${value ?? "-"}`);
 }
 
-export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function infoCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "info <name>",
     "show a stream's sequence numbers, size, fence and settings",
@@ -62,33 +62,31 @@ export function infoCommand(parser: Argv, context: Context, chosen: Chosen): Arg
           "$0 stream info orders --consumer totals/position",
           "how many records the consumer has yet to handle",
         ),
-    (argv) => {
-      chosen.action = async () => {
-        const name = nonEmptyText("NAME", argv.name);
-        const key = argv.consumer === undefined ? null : nonEmptyText("--consumer", argv.consumer);
-        const [lag, info] = await withClient(context, argv, async (client, timeoutMs) => {
-          const stream = client.stream(name);
-          return [
-            key === null ? null : await stream.lag(key, { timeoutMs }),
-            await stream.info({ timeoutMs }),
-          ] as const;
-        });
-        if (info === null) throw streamNotFound(name);
-        if (key !== null && lag === null)
-          throw new CliError(
-            "KEY_NOT_FOUND",
-            EXIT.negative,
-            `no consumer has stored a position in ${JSON.stringify(key)}`,
-          );
-        if (argv.json) sayJson(context, lag === null ? info : { ...info, consumer: lag });
-        else say(context, infoLines(info, lag).join("\n"));
-        return EXIT.done;
-      };
-    },
+    chosen.runs(async (context, argv) => {
+      const name = nonEmptyText("NAME", argv.name);
+      const key = argv.consumer === undefined ? null : nonEmptyText("--consumer", argv.consumer);
+      const [lag, info] = await withClient(context, argv, async (client, timeoutMs) => {
+        const stream = client.stream(name);
+        return [
+          key === null ? null : await stream.lag(key, { timeoutMs }),
+          await stream.info({ timeoutMs }),
+        ] as const;
+      });
+      if (info === null) throw streamNotFound(name);
+      if (key !== null && lag === null)
+        throw new CliError(
+          "KEY_NOT_FOUND",
+          EXIT.negative,
+          `no consumer has stored a position in ${JSON.stringify(key)}`,
+        );
+      if (argv.json) sayJson(context, lag === null ? info : { ...info, consumer: lag });
+      else say(context, infoLines(info, lag).join("\n"));
+      return EXIT.done;
+    }),
   );
 }
 
-export function listCommand(parser: Argv, context: Context, chosen: Chosen): Argv {
+export function listCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
     "list [prefix]",
     "list streams by name",
@@ -97,23 +95,21 @@ export function listCommand(parser: Argv, context: Context, chosen: Chosen): Arg
         .positional("prefix", { type: "string", describe: "list only names with this prefix" })
         .option("limit", textOption("the maximum number of streams", "all"))
         .example("$0 stream list shop/", "one row per stream"),
-    (argv) => {
-      chosen.action = async () => {
-        const prefix = textArgument("PREFIX", argv.prefix ?? "");
-        const limit = argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1);
-        const streams: StreamInfo<string>[] = [];
-        await withClient(context, argv, async (client, timeoutMs) => {
-          for await (const info of client.streams({ prefix }, { limit, timeoutMs })) streams.push(info);
+    chosen.runs(async (context, argv) => {
+      const prefix = textArgument("PREFIX", argv.prefix ?? "");
+      const limit = argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1);
+      const streams: StreamInfo<string>[] = [];
+      await withClient(context, argv, async (client, timeoutMs) => {
+        for await (const info of client.streams({ prefix }, { limit, timeoutMs })) streams.push(info);
+      });
+      if (argv.json) sayJson(context, streams);
+      else {
+        const rows = streams.map(({ bytes, first, lastTimestampMs, name, next }) => {
+          return [name, next - first, first, next, bytes, shownTime(lastTimestampMs)];
         });
-        if (argv.json) sayJson(context, streams);
-        else {
-          const rows = streams.map(({ bytes, first, lastTimestampMs, name, next }) => {
-            return [name, next - first, first, next, bytes, shownTime(lastTimestampMs)];
-          });
-          await sayTable(context, ["name", "records", "first", "next", "bytes", "newest"], rows);
-        }
-        return EXIT.done;
-      };
-    },
+        await sayTable(context, ["name", "records", "first", "next", "bytes", "newest"], rows);
+      }
+      return EXIT.done;
+    }),
   );
 }

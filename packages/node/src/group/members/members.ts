@@ -21,6 +21,7 @@ import { isSameLease, leasesRefusal } from "./leases.js";
 import type { LeasesChange } from "./leases.js";
 import { planOf, removalOf } from "./plan.js";
 import type { Binding } from "./plan.js";
+import { REFUSALS, targetOf } from "./refusals.js";
 import { membersOf, viewOf } from "./view.js";
 import type { KnownMembers, MembersView } from "./view.js";
 
@@ -262,32 +263,10 @@ export class Members {
 
   #beginTransfer(request: QueuedRequest, name: string | null): void {
     const view = this.#view();
-    const { configuration, directory, own } = view;
-    if (name === null) {
-      this.#stepTransfer(request, null);
-      return;
-    }
-    const entry = directory.members.find((member) => member.name === name);
-    if (entry === undefined) {
-      const names = directory.members.map((member) => member.name).join(", ");
-      request.requester?.refused({
-        code: "MEMBER_NOT_FOUND",
-        message: `there is no member "${name}": there are ${names}`,
-      });
-    } else if (entry.id === own) {
-      this.#done(request);
-    } else if (entry.id === null || !configuration.voters.includes(entry.id) || entry.witness) {
-      const why = entry.witness ? "is a witness" : "has no vote";
-      request.requester?.refused({ code: "TRANSFER_FAILED", message: `${name} cannot lead: it ${why}` });
-    } else if (!view.isAlive(entry.id)) {
-      // A transfer that cannot succeed would block all writes for an election timeout (R20).
-      request.requester?.refused({
-        code: "TRANSFER_FAILED",
-        message: `${name} cannot lead: it does not answer`,
-      });
-    } else {
-      this.#stepTransfer(request, entry.id);
-    }
+    const to = name === null ? null : targetOf(name, view);
+    if (to === view.own) this.#done(request);
+    else if (to === null || typeof to === "string") this.#stepTransfer(request, to);
+    else request.requester?.refused(to);
   }
 
   #stepTransfer(request: QueuedRequest, to: ServerId | null): void {
@@ -325,46 +304,17 @@ export class Members {
 
   #notChanged(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
     this.#active = null;
-    switch (reason) {
-      case "changeInFlight":
-      case "termNotCommitted":
-        // The next `tick` retries the request.
-        this.#queue.unshift(request);
-        break;
-      case "notCaughtUp":
-        request.requester?.refused({
-          code: "MEMBER_LAGS",
-          message: "the learner is too far behind (R22)",
-        });
-        break;
-      case "noDataVoter":
-        request.requester?.refused({
-          code: "QUORUM_AT_RISK",
-          message: "the last voter with data cannot be removed",
-        });
-        break;
-      default:
-        request.requester?.refused(notLeader(this.#options.leader()));
-    }
+    // The next `tick` retries a request that came too early.
+    if (reason === "changeInFlight" || reason === "termNotCommitted") this.#queue.unshift(request);
+    else request.requester?.refused(REFUSALS[reason] ?? notLeader(this.#options.leader()));
   }
 
   #notTransferred(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
     this.#active = null;
-    if (reason === "notLeader" || reason === "noLeader") {
-      request.requester?.refused(notLeader(this.#options.leader()));
-    } else if (request.operation.kind !== "transfer") {
-      this.#queue.unshift({ ...request, removesItself: true });
-    } else {
-      const why = {
-        expired: "it did not take over within an election timeout",
-        inProgress: "another transfer is in progress",
-        noTarget: "no other voter with data is available",
-      }[reason as Exclude<TransferRefusal, "notLeader" | "noLeader">];
-      request.requester?.refused({
-        code: "TRANSFER_FAILED",
-        message: `leadership was not handed over: ${why}`,
-      });
-    }
+    const refusal = REFUSALS[reason];
+    if (refusal === undefined) request.requester?.refused(notLeader(this.#options.leader()));
+    else if (request.operation.kind === "transfer") request.requester?.refused(refusal);
+    else this.#queue.unshift({ ...request, removesItself: true });
   }
 
   #expire(nowMs: number): void {

@@ -1,3 +1,4 @@
+import type { RangeQuery } from "@raftkv/store";
 import { dueTimeOf } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import {
@@ -24,6 +25,7 @@ import type {
   LeaseTimeToLiveRequest,
   Limits,
   RangeRequest,
+  RangeSelection,
   TxnRequest,
   WireReply,
 } from "@raftkv/protocol";
@@ -43,7 +45,9 @@ import type { Requester } from "../requester.js";
 import { HeldRevisions } from "./held-revisions.js";
 import { listingReply } from "./listings.js";
 import type { ListingRequest } from "./listings.js";
-import { RANGE_REPLY_BYTES, queryOf } from "./range-page.js";
+
+/** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
+const RANGE_REPLY_BYTES = 1024 * 1024;
 
 export type ReadOperation =
   | GetRequest
@@ -260,4 +264,24 @@ function isLarge(request: ReadOperation): boolean {
     request.op !== Op.leaseList &&
     request.op !== Op.keyTimeToLive
   );
+}
+
+/** Builds the store query for one page of a range request. In the request, 0 means that a bound is not set. */
+function queryOf(request: RangeSelection & Pick<RangeRequest, "revision">, limits: Limits): RangeQuery {
+  const { countOnly, keysOnly, limit, minCreateRevision, minModRevision, order, range } = request;
+  const { maxCreateRevision, maxModRevision, revision } = request;
+  const page = limit === 0 ? limits.rangeEntries : Math.min(limit, limits.rangeEntries);
+  return {
+    range,
+    order,
+    keysOnly,
+    countOnly,
+    minModRevision,
+    minCreateRevision,
+    limit: page,
+    maxBytes: Math.min(RANGE_REPLY_BYTES, limits.frameBytes >> 1),
+    ...(revision === 0 ? {} : { revision }),
+    ...(maxModRevision === 0 ? {} : { maxModRevision }),
+    ...(maxCreateRevision === 0 ? {} : { maxCreateRevision }),
+  };
 }

@@ -28,7 +28,7 @@ export class ClientShare implements Throttled {
   }
 
   /** Returns true if the request may start now; call `ended` when it finishes. Otherwise queue it with `wait`. */
-  begins(bytes: number, arrivedMs: number): boolean {
+  tryStart(bytes: number, arrivedMs: number): boolean {
     if (this.#waiting.length > 0 || !this.#hasRoomFor(bytes)) return false;
     this.#began(bytes, arrivedMs);
     return true;
@@ -37,7 +37,7 @@ export class ClientShare implements Throttled {
   /** Queues a request. `begin` is called when it may start; call `ended` when it finishes. */
   wait(bytes: number, begin: () => void): void {
     this.#isThrottled = true;
-    this.#window.more(this);
+    this.#window.waitForThrottle(this);
     if (this.#waiting.push({ bytes, arrivedMs: performance.now(), begin }) === 1) this.#onFull(true);
   }
 
@@ -67,7 +67,7 @@ export class ClientShare implements Throttled {
       this.#waiting = this.#waiting.slice(this.#next);
       this.#next = 0;
     }
-    if (this.#waiting.length > 0) this.#window.more(this);
+    if (this.#waiting.length > 0) this.#window.waitForThrottle(this);
     else this.#onFull(false);
   }
 

@@ -97,7 +97,7 @@ export class RequestWindow {
   }
 
   /** Queues the connection at the throttle, because it has sent more requests than it may run. */
-  more(connection: Throttled): void {
+  waitForThrottle(connection: Throttled): void {
     this.beginThrottling();
     this.#scheduler.throttle.wait(connection);
   }

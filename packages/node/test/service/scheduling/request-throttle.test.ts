@@ -124,7 +124,7 @@ describe("those who send more than their share (C5, C7)", () => {
     const owner = { resume: () => undefined };
     for (let i = 0; i < 100; i += 1) window.began(100, performance.now(), 1);
     expect(window.hasRoom).to.equal(false);
-    window.more(owner);
+    window.waitForThrottle(owner);
     expect(scheduler.throttle.hasOtherClients).to.equal(false);
     const modest = scheduler.window();
     modest.began(100, ALWAYS, 1);
@@ -141,7 +141,7 @@ describe("those who send more than their share (C5, C7)", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const window = scheduler.window();
     for (let i = 0; i < 1_000; i += 1) window.began(100, performance.now(), 1);
-    window.more({ resume: () => undefined });
+    window.waitForThrottle({ resume: () => undefined });
     window.ended(1_000);
     window.noMore();
     scheduler.window().began(100, performance.now(), 1);

@@ -106,7 +106,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   },
   {
     name: "a range's count comes from the page before",
-    file: "etcd/src/kv/range-counts.ts",
+    file: "etcd/src/kv/ranges.ts",
     before: "return this.#counts.get(",
     when: "this.#counts.has(nameOf(range, revision))",
   },

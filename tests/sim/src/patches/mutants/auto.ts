@@ -26,8 +26,8 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R31",
     says: "a node with --cluster-id helps to form a cluster",
     file: "node/src/peer/formation.ts",
-    original: "this.#options.clusterId ?? this.#record.rejoins",
-    replacement: "this.#record.rejoins",
+    original: "this.#options.clusterId ?? this.record.rejoins",
+    replacement: "this.record.rejoins",
     tests: FORMING,
   },
   {
@@ -110,7 +110,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R30",
     says: "/voting counts a learner as a voter",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/roster.ts",
     original: "isVoter = configuration.voters.includes(own)",
     replacement: "isVoter = [...configuration.voters, ...configuration.learners].includes(own)",
     tests: REPLACEMENT,

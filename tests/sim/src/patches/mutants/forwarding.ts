@@ -53,7 +53,7 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "this.#isOpeningSession = false;\n      this.wake();",
     "this.#isOpeningSession = this.#session === null;\n      this.wake();",
   ]),
-  mutant("E1", "a range's count is cached without its revision", "etcd/src/kv/range-counts.ts", [
+  mutant("E1", "a range's count is cached without its revision", "etcd/src/kv/ranges.ts", [
     "`${revision} ${start.length} ${bounds}`",
     "`${start.length} ${bounds}`",
   ]),

@@ -1,0 +1,144 @@
+import { LOG_FORMAT } from "@raftkv/fsm";
+import type { LogWriter } from "raft-ts";
+import { Authority } from "./auth/authority.js";
+import type { Timings } from "./base/timings.js";
+import { DiskSpace } from "./data-dir/disk-space.js";
+import { openRecord } from "./data-dir/identity.js";
+import { Frontend } from "./frontend.js";
+import { FIRST_GROUP } from "./group/open-group.js";
+import type { Serving } from "./group/serving.js";
+import { httpRoutes } from "./http/http-routes.js";
+import type { Logger } from "./log-lines/logger.js";
+import { ClientTraffic } from "./metrics/client-traffic.js";
+import { createMetrics } from "./metrics/metrics.js";
+import type { Ticker } from "./pace/ticker.js";
+import { Formation } from "./peer/formation.js";
+import { PeerTransport } from "./peer/transport.js";
+import type { NodeParts } from "./running-node.js";
+import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
+import { segmentBytes } from "./settings/limits.js";
+import type { NodeOptions } from "./settings/options.js";
+
+/** What the parts ask and tell the node. */
+interface Life {
+  readonly serving: () => Serving | null;
+  /** Is null also while the node must not serve. */
+  readonly servingNow: () => Serving | null;
+  readonly ticker: () => Ticker | null;
+  readonly failure: () => Error | null;
+  readonly isStopping: () => boolean;
+  readonly onFormed: () => void;
+  readonly onMembers: () => void;
+  readonly onRemoved: () => void;
+  readonly onFailed: (error: unknown) => void;
+}
+
+export type Assembly = ReturnType<typeof assemble>;
+
+/** Creates and connects the parts that a node has before its Raft group opens. */
+export function assemble(
+  options: NodeOptions,
+  parts: NodeParts,
+  { logger, log, timings }: { readonly logger: Logger; readonly log: LogWriter; readonly timings: Timings },
+  life: Life,
+) {
+  const { failure, onFailed, onFormed, onMembers, onRemoved, serving, ticker } = life;
+  const recovered = log.recovered(FIRST_GROUP);
+  const formation: Formation = new Formation(options, openRecord(options, log.groups().length > 0), {
+    logFormat: parts.logFormat ?? LOG_FORMAT,
+    onFormed,
+    onMembers,
+    onIdentity: () => transport.greetAgain(),
+    whyNotReplaced: (...asked) => serving()?.group.members.whyNotReplaced(...asked) ?? null,
+    onRemoved,
+  });
+  const transport: PeerTransport = new PeerTransport({
+    options,
+    formation,
+    logger,
+    forwarding: () => frontend.forwarding,
+    onRelayed: (...upgrade) => frontend.native.relayed(...upgrade),
+    onFrame: (frame) => {
+      ticker()?.heard();
+      if (frame.group === FIRST_GROUP) serving()?.group.receive(frame);
+    },
+    onDataMessage: (peer, message) => {
+      if ("poll" in message) frontend.vitals.received(peer, message);
+      else if (message.group === FIRST_GROUP) serving()?.group.dataMessage(peer, message);
+    },
+    onConnectionLost: (peer) => {
+      // An idle node ticks rarely. The lost peer may be the leader, so wake the ticker to start an election promptly.
+      if (serving()?.group.leads === false) ticker()?.wake();
+      serving()?.group.happened({ kind: "connectionLost", peer });
+    },
+    onUnreachable: (peer) => serving()?.group.happened({ kind: "unreachable", peer }),
+    onRemoved,
+    status: () => serving()?.group.status ?? null,
+    recovered: { currentTerm: recovered?.hardState.currentTerm ?? 0, lastIndex: recovered?.lastIndex ?? 0 },
+    onFailed,
+  });
+  const traffic = new ClientTraffic();
+  const space: DiskSpace = new DiskSpace({
+    directory: options.dataDir,
+    segmentBytes: segmentBytes(options),
+    reserveBytes: options.spaceReserveBytes,
+    checkIntervalMs: options.spaceCheckMs,
+    inflightBytes: () => Math.max(frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
+    logger,
+    onFull: () => frontend.admission.spaceLost(),
+    statfs: parts.statfs,
+  });
+  const metrics = createMetrics({
+    node: options.name,
+    fsmSyncMode: options.fsmSyncMode,
+    historyKeepMs: options.historyKeepMs,
+    serving,
+    clients: () => frontend.address,
+    peers: () => transport.accepted,
+    budget: () => frontend.admission.budget,
+    space: () => space,
+    watches: () => frontend.watches,
+    traffic,
+    timings,
+    proposed: () => frontend.admission.proposed,
+    rangesWaiting: () => frontend.readPath.waiting,
+    tickMs: options.tickMs,
+    nameOf: (id) => formation.member(id)?.name ?? id,
+    failure,
+  });
+  const source = { options, formation, space: () => space, serving, failure };
+  const whyNot = (): string => whyNotServing(source, authority);
+  const authority: Authority = new Authority({
+    options,
+    logger,
+    clusterId: () => formation.record.clusterId ?? "",
+    users: () => serving()?.data?.replica.users ?? null,
+    serving: life.servingNow,
+    whyNot,
+  });
+  const frontend: Frontend = new Frontend({
+    authority,
+    options,
+    formation,
+    logger,
+    traffic,
+    timings,
+    space,
+    group: () => serving()?.group ?? null,
+    serving: life.servingNow,
+    whyNot,
+    status: async (hash) => forAnybody(await nodeStatus(source, hash), authority),
+    peers: transport,
+    parts,
+    onPage: httpRoutes({
+      ...source,
+      authority,
+      metrics: () => metrics.registry,
+      service: () => frontend.service,
+      isStopping: life.isStopping,
+      linkTo: (name) => transport.linkTo(name),
+    }),
+    onFailed,
+  });
+  return { formation, transport, space, metrics, authority, frontend, source, whyNot };
+}
