@@ -18,7 +18,6 @@ export const NOT_SIMULATED = [
   // The real process around a node
   "node/src/run-node.ts",
   "node/src/compiler-flags.ts",
-  "node/src/engine-flags.ts",
   "node/src/log-lines/standard-streams.ts",
   "node/src/auth/passwords/scrypt-worker.ts",
   // Tools

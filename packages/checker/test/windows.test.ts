@@ -4,7 +4,7 @@ import type { Model, Operation } from "@raftkv/checker";
 import { Random, byTier, seed as firstSeed } from "@raftkv/kit";
 import { searchPart } from "../dist/decide.js";
 import { cutAt, cutBefore } from "../dist/weaken.js";
-import { windows } from "../dist/windows.js";
+import { windows } from "../dist/decide.js";
 import { generate, kvReference, registerReference, stringReference } from "./support/generate.js";
 import type { Reference } from "./support/generate.js";
 import { replayLine } from "./support/random.js";

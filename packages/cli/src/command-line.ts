@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, escapePositionals, unescapeText } from "./input/arguments.js";
-import { refuseSplitEndpoints } from "./connect/split-endpoints.js";
 import { COMMANDS, loadNamed } from "./commands.js";
 import type { Action, Chosen, Context } from "./base/context.js";
 import { reportOf, usageError } from "./base/errors.js";
@@ -9,6 +8,9 @@ import { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
 import { Examples } from "./output/example-text.js";
 import { hideKeyOption, showKeyOption } from "./input/key-option.js";
 import { sayError } from "./output/output.js";
+
+const FLAG = "--endpoints";
+const HAS_PORT = /:\d+\/?(?:,|$)/;
 
 const HELP_COLUMNS_MAX = 110;
 
@@ -258,5 +260,23 @@ export async function runCommandLine(args: readonly string[], context: Context):
     const options = args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
     sayError(context, report, options.includes("--json") || options.includes("--json=true"));
     return report.exitCode;
+  }
+}
+
+/**
+ * Rejects an endpoint list that the shell split at a space next to a comma. The rest of the list would be parsed as a
+ * key, so `kv del --endpoints a:1, b:2 KEY` would delete the range from `b:2` to KEY.
+ */
+function refuseSplitEndpoints(args: readonly string[]): void {
+  for (const [index, arg] of args.entries()) {
+    if (arg === "--") return;
+    const list =
+      args[index - 1] === FLAG ? arg : arg.startsWith(`${FLAG}=`) ? arg.slice(FLAG.length + 1) : null;
+    const next = args[index + 1];
+    if (list === null || next === undefined || next.startsWith("-")) continue;
+    if ((list.endsWith(",") || next.startsWith(",")) && HAS_PORT.test(next))
+      throw usageError(
+        `${FLAG} ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
+      );
   }
 }

@@ -7,7 +7,7 @@ export type Build = (parser: Argv, chosen: Chosen, heading: Heading) => Argv;
 export interface Command extends Heading {
   /** Whether the command has subcommands. A group's `Build` function registers only the subcommands. */
   readonly isGroup: boolean;
-  readonly load: () => Promise<Build>;
+  readonly load: () => Promise<{ readonly register: Build }>;
 }
 
 function group(usage: string, describe: string, load: Command["load"]): Command {
@@ -20,98 +20,73 @@ function single(usage: string, describe: string, load: Command["load"]): Command
 
 /** The top-level commands. Each module is loaded only when its command is used. */
 export const COMMANDS: Readonly<Record<string, Command>> = {
-  cluster: group("cluster", "start, stop and test a local cluster", async () => {
-    const { clusterCommands } = await import("./commands/cluster.js");
-    return clusterCommands;
-  }),
-  node: group("node", "run one node", async () => {
-    const { nodeCommands } = await import("./commands/node.js");
-    return nodeCommands;
-  }),
-  kv: group("kv", "read, write and watch keys, and run transactions", async () => {
-    const { kvCommands } = await import("./commands/kv.js");
-    return kvCommands;
-  }),
-  stream: group("stream", "append, read and follow streams of records", async () => {
-    const { streamCommands } = await import("./commands/stream.js");
-    return streamCommands;
-  }),
-  queue: group("queue", "inspect work queues, and add, retry and purge jobs", async () => {
-    const { queueCommands } = await import("./commands/queue.js");
-    return queueCommands;
-  }),
-  lease: group("lease", "manage leases, whose keys are deleted when they expire", async () => {
-    const { leaseCommands } = await import("./commands/lease.js");
-    return leaseCommands;
-  }),
-  lock: single("lock <name>", "run a command while holding a lock", async () => {
-    const { lockCommand } = await import("./commands/lock.js");
-    return lockCommand;
-  }),
-  elect: single("elect <name> [value]", "campaign in a leader election, or observe it", async () => {
-    const { electCommand } = await import("./commands/elect.js");
-    return electCommand;
-  }),
-  setup: single("setup", "write the settings and certificates of a cluster", async () => {
-    const { setupCommand } = await import("./commands/setup.js");
-    return setupCommand;
-  }),
-  member: group("member", "list, add, promote, update and remove members", async () => {
-    const { memberCommands } = await import("./commands/member.js");
-    return memberCommands;
-  }),
-  leader: group("leader", "transfer Raft leadership", async () => {
-    const { leaderCommands } = await import("./commands/leader.js");
-    return leaderCommands;
-  }),
-  auth: group("auth", "turn authentication on and off", async () => {
-    const { authCommands } = await import("./commands/auth/auth.js");
-    return authCommands;
-  }),
-  user: group("user", "manage users, their passwords and their roles", async () => {
-    const { userCommands } = await import("./commands/auth/user.js");
-    return userCommands;
-  }),
-  role: group("role", "manage roles and their permissions", async () => {
-    const { roleCommands } = await import("./commands/auth/role.js");
-    return roleCommands;
-  }),
-  routes: group("routes", "show which Raft group holds each key range", async () => {
-    const { routesCommands } = await import("./commands/routes.js");
-    return routesCommands;
-  }),
-  export: single("export [key] [end]", "export keys and streams as JSON lines, at one revision", async () => {
-    const { exportCommand } = await import("./commands/export.js");
-    return exportCommand;
-  }),
-  import: single("import [file]", "import an export, or copy an etcd cluster", async () => {
-    const { importCommand } = await import("./commands/import.js");
-    return importCommand;
-  }),
-  status: single("status", "show each node's role, term, log position and hash", async () => {
-    const { statusCommand } = await import("./commands/status.js");
-    return statusCommand;
-  }),
-  health: single("health", "check that every node is healthy and ready", async () => {
-    const { healthCommand } = await import("./commands/health.js");
-    return healthCommand;
-  }),
-  top: single("top", "show live throughput, latency and lag for each node", async () => {
-    const { topCommand } = await import("./commands/top.js");
-    return topCommand;
-  }),
-  admin: group("admin", "run maintenance and disaster recovery tasks", async () => {
-    const { adminCommands } = await import("./commands/admin.js");
-    return adminCommands;
-  }),
-  snapshot: group("snapshot", "save, inspect and restore backups", async () => {
-    const { snapshotCommands } = await import("./commands/snapshot.js");
-    return snapshotCommands;
-  }),
-  wal: group("wal", "inspect a node's write-ahead log", async () => {
-    const { walCommands } = await import("./commands/wal.js");
-    return walCommands;
-  }),
+  cluster: group("cluster", "start, stop and test a local cluster", () => import("./commands/cluster.js")),
+  node: group("node", "run one node", () => import("./commands/node.js")),
+  kv: group("kv", "read, write and watch keys, and run transactions", () => import("./commands/kv.js")),
+  stream: group("stream", "append, read and follow streams of records", () => import("./commands/stream.js")),
+  queue: group(
+    "queue",
+    "inspect work queues, and add, retry and purge jobs",
+    () => import("./commands/queue.js"),
+  ),
+  lease: group(
+    "lease",
+    "manage leases, whose keys are deleted when they expire",
+    () => import("./commands/lease.js"),
+  ),
+  lock: single("lock <name>", "run a command while holding a lock", () => import("./commands/lock.js")),
+  elect: single(
+    "elect <name> [value]",
+    "campaign in a leader election, or observe it",
+    () => import("./commands/elect.js"),
+  ),
+  setup: single(
+    "setup",
+    "write the settings and certificates of a cluster",
+    () => import("./commands/setup.js"),
+  ),
+  member: group(
+    "member",
+    "list, add, promote, update and remove members",
+    () => import("./commands/member.js"),
+  ),
+  leader: group("leader", "transfer Raft leadership", () => import("./commands/leader.js")),
+  auth: group("auth", "turn authentication on and off", () => import("./commands/auth/auth.js")),
+  user: group(
+    "user",
+    "manage users, their passwords and their roles",
+    () => import("./commands/auth/user.js"),
+  ),
+  role: group("role", "manage roles and their permissions", () => import("./commands/auth/role.js")),
+  routes: group("routes", "show which Raft group holds each key range", () => import("./commands/routes.js")),
+  export: single(
+    "export [key] [end]",
+    "export keys and streams as JSON lines, at one revision",
+    () => import("./commands/export.js"),
+  ),
+  import: single(
+    "import [file]",
+    "import an export, or copy an etcd cluster",
+    () => import("./commands/import.js"),
+  ),
+  status: single(
+    "status",
+    "show each node's role, term, log position and hash",
+    () => import("./commands/status.js"),
+  ),
+  health: single(
+    "health",
+    "check that every node is healthy and ready",
+    () => import("./commands/health.js"),
+  ),
+  top: single(
+    "top",
+    "show live throughput, latency and lag for each node",
+    () => import("./commands/top.js"),
+  ),
+  admin: group("admin", "run maintenance and disaster recovery tasks", () => import("./commands/admin.js")),
+  snapshot: group("snapshot", "save, inspect and restore backups", () => import("./commands/snapshot.js")),
+  wal: group("wal", "inspect a node's write-ahead log", () => import("./commands/wal.js")),
 };
 
 /** Loads the first command that appears in the arguments, or returns null if none does. */
@@ -120,5 +95,7 @@ export async function loadNamed(
 ): Promise<{ readonly name: string; readonly build: Build } | null> {
   const name = args.find((arg) => Object.hasOwn(COMMANDS, arg));
   const command = name === undefined ? undefined : COMMANDS[name];
-  return name === undefined || command === undefined ? null : { name, build: await command.load() };
+  if (name === undefined || command === undefined) return null;
+  const { register } = await command.load();
+  return { name, build: register };
 }

@@ -36,6 +36,15 @@ describe("a lease is reckoned from the request, since the cluster may have count
     expect(endOf(lease)).to.be.at.most(arrivedAt + TTL_MS);
   });
 
+  it("when it is granted with a polyfill's signal, which has no throwIfAborted", async () => {
+    const cluster = await fakeCluster();
+    const client = await cluster.connect();
+    const signal = Object.assign(new EventTarget(), { aborted: false }) as AbortSignal;
+    const granted = client.lease({ ttlSeconds: TTL_MS / 1_000, signal });
+    const [arrivedAt, lease] = await Promise.all([answerLate(cluster, Op.leaseGrant), granted]);
+    expect(endOf(lease)).to.be.at.most(arrivedAt + TTL_MS);
+  });
+
   it("when it is attached", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();

@@ -1,6 +1,6 @@
+import { setFlagsFromString } from "node:v8";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
-import { tuneEngine } from "./engine-flags.js";
 import { EXIT, exitCodeOf } from "./base/errors.js";
 import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
@@ -9,6 +9,14 @@ import type { NodeParts, RunningNode } from "./running-node.js";
 import type { StartOptions } from "./settings/given-options.js";
 import { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 import { visibleLines } from "./base/visible-text.js";
+import { isMemoryTight } from "./settings/memory-limit.js";
+
+/**
+ * Makes V8 run a full garbage collection only once the heap has grown by 300%. V8 counts new buffers as heap growth,
+ * and a node's heap is small. With the default setting, a follower under load would collect every second and spend a
+ * sixth of its CPU time on it. The flag is not set in a small container, which has no room for the extra garbage.
+ */
+const COLLECTOR_FLAGS = ["--heap-growing-percent=300"];
 
 /** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
 const STOP_MS = 20_000;
@@ -89,4 +97,10 @@ async function stopped(node: RunningNode): Promise<void> {
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Tunes V8's garbage collector for a process that is only a node. */
+function tuneEngine(): void {
+  if (isMemoryTight()) return;
+  for (const flag of COLLECTOR_FLAGS) setFlagsFromString(flag);
 }

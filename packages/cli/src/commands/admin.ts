@@ -176,7 +176,7 @@ async function compact(
   return EXIT.done;
 }
 
-export function adminCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   for (const add of [historyCommand, leasesCommand, resumeExpiryCommand]) add(parser, chosen);
   return parser
     .usage("$0 admin <command>\n\nMaintenance and disaster recovery.")

@@ -80,7 +80,7 @@ async function stop(context: Context, directory: string, limitMs: number, json: 
 
 const NODE = { type: "string", demandOption: true, describe: "the node's name, such as n1" } as const;
 
-export function clusterCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 cluster <command>\n\nManages a cluster of node processes on this machine.")
     .command(

@@ -74,7 +74,7 @@ async function run(context: Context, argv: ElectArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function electCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -67,7 +67,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function exportCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -125,7 +125,7 @@ async function importLines(
   return EXIT.done;
 }
 
-export function importCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -8,7 +8,7 @@ import { rangeCommand } from "./kv/range.js";
 import { txnCommand } from "./kv/txn.js";
 import { watchCommand } from "./kv/watch.js";
 
-export function kvCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);

@@ -21,7 +21,7 @@ async function transfer(
   return EXIT.done;
 }
 
-export function leaderCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 leader <command>\n\nManages the cluster's Raft leader.")
     .command(

@@ -99,7 +99,7 @@ async function list(context: Context, argv: ClusterOptions): Promise<ExitCode> {
   return EXIT.done;
 }
 
-export function leaseCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 lease <command>\n\nManages leases. When a lease expires, its keys are deleted.")
     .command(

@@ -62,7 +62,7 @@ async function run(context: Context, argv: LockArguments, afterDashes: readonly 
   });
 }
 
-export function lockCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -161,7 +161,7 @@ function replace(context: Context, argv: MemberArguments): Promise<ExitCode> {
   return change(context, argv, (client, timeoutMs) => client.members.replace(name, { timeoutMs }), next);
 }
 
-export function memberCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 member <command>\n\nChanges the membership of a running cluster.")
     .command(

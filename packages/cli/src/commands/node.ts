@@ -160,7 +160,7 @@ export function plainStart(context: Context, words: readonly string[]): Action |
   return startAction(context, argv);
 }
 
-export function nodeCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 node <command>\n\nRuns one node in this process.")
     .command(

@@ -199,7 +199,7 @@ async function purge(
   return EXIT.done;
 }
 
-export function queueCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   const common = <T>(command: Argv<T>) =>
     clusterOptions(command, "the time limit for each request").option(
       "namespace",

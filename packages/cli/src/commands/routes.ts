@@ -6,7 +6,7 @@ import { EXIT } from "../base/exit-codes.js";
 import { bytesFields, sayJson, sayTable } from "../output/output.js";
 import { clusterOptions, encodingOption } from "../input/shared-options.js";
 
-export function routesCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 routes <command>\n\nShows which Raft group holds each key range.")
     .command(

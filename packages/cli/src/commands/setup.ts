@@ -157,7 +157,7 @@ const extraHostsOption = {
   global: false,
 } as const;
 
-export function setupCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
       const job = jobOf(context, argv, work === forCluster ? 1 : 2);

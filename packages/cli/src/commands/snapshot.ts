@@ -17,7 +17,7 @@ const fileOption = {
   describe: "a saved snapshot, plain or in gzip; - for standard input",
 } as const;
 
-export function snapshotCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 snapshot <command>\n\nBacks up a whole cluster to one file, and restores it.")
     .command(

@@ -82,7 +82,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
   };
 }
 
-export function statusCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -19,7 +19,7 @@ const COMMANDS = [
   serveCommand,
 ];
 
-export function streamCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   let built = parser.usage("$0 stream <command>\n\nA stream is an ordered list of records, numbered from 0.");
   for (const command of COMMANDS) built = command(built, chosen);
   return built.demandCommand(

@@ -133,7 +133,7 @@ function aborted(signal: AbortSignal): Promise<null> {
   });
 }
 
-export function topCommand(parser: Argv, chosen: Chosen, heading: Heading): Argv {
+export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   return parser.command(
     heading.usage,
     heading.describe,

@@ -153,7 +153,7 @@ const dirOption = {
 const READ_ONLY_NOTE =
   "It only reads and takes no lock, so it can run while the node does, and shows the log as of one moment.";
 
-export function walCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage(`$0 wal <command>\n\nInspects a node's write-ahead log on this machine. ${READ_ONLY_NOTE}`)
     .command(

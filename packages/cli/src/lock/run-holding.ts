@@ -139,6 +139,7 @@ class Holding {
   }
 
   #onSigtermSent(): void {
+    this.#wasStalled ||= this.#isOverdue;
     this.#sentSigterm = true;
     this.#order();
     this.#killAfterGrace();

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import { OptionNames } from "../options/option-names.js";
 
@@ -18,11 +19,11 @@ export function checkArguments(
   names: Pick<typeof ADAPTER_OPTIONS, "check"> = ADAPTER_OPTIONS,
 ): string {
   if (typeof (client as Partial<Client> | undefined)?.txn !== "function")
-    throw new RaftKvError("INVALID_ARGUMENT", `the first argument of ${call}() must be a connected client`);
+    throw invalid(`the first argument of ${call}() must be a connected client`);
   names.check(call, options);
   const prefix = (options as Partial<AdapterOptions> | undefined)?.prefix;
   if (typeof prefix === "string") return prefix;
-  throw new RaftKvError("INVALID_ARGUMENT", `${call}() needs a prefix, as in { prefix: "my-app/" }`);
+  throw invalid(`${call}() needs a prefix, as in { prefix: "my-app/" }`);
 }
 
 /** Converts a library's lifetime to the nearest TTL that the cluster accepts. */

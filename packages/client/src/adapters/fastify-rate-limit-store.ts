@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import { checkArguments } from "./common.js";
 import type { AdapterOptions } from "./common.js";
@@ -46,12 +46,12 @@ export function fastifyRateLimitStore(
       for (const name of ["continueExceeding", "exponentialBackoff"] as const) {
         if (!limiter[name]) continue;
         const message = `fastifyRateLimitStore() does not support ${name}, because its windows follow the clock`;
-        throw new RaftKvError("INVALID_ARGUMENT", message);
+        throw invalid(message);
       }
       if (limiter.routeInfo === undefined && isRegistered) {
         const message =
           "this store is registered twice, and would count a request twice: call fastifyRateLimitStore() once for each app, and with a prefix of its own for each further registration";
-        throw new RaftKvError("INVALID_ARGUMENT", message);
+        throw invalid(message);
       }
       isRegistered = true;
       this.#scope = scopeOf(limiter);

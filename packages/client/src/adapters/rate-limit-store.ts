@@ -1,5 +1,5 @@
-import { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import { compare, increment } from "../model/operations.js";
 import { checkArguments, digest, toTtlSeconds } from "./common.js";
@@ -102,7 +102,7 @@ export class RateLimitStore {
   #counterOf(caller: unknown): { prefix: string; key: string; window: number; resetTime: Date } {
     const windowMs = this.#windowMs;
     if (!(windowMs > 0 && windowMs < Infinity))
-      throw new RaftKvError("INVALID_ARGUMENT", "pass the store to rateLimit(), with a windowMs above 0");
+      throw invalid("pass the store to rateLimit(), with a windowMs above 0");
     const window = Math.floor(Date.now() / windowMs);
     const prefix = `${this.prefix}${digest(String(caller))}/${windowMs}/`;
     return { prefix, key: prefix + window, window, resetTime: new Date((window + 1) * windowMs) };

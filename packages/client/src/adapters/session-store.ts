@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Client } from "../client.js";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put, touch } from "../model/operations.js";
@@ -65,7 +65,7 @@ export function sessionStore<Base extends object>(
   if (typeof Store !== "function") {
     const message =
       "sessionStore() needs the module express-session or @fastify/session, as in { prefix, session }";
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
   const sessions = new Sessions(client, prefix, toTtlMs(options.ttlSeconds ?? DAY_SECONDS));
 

@@ -1,6 +1,7 @@
-import { ProtocolError, RaftKvError } from "@raftkv/protocol";
+import { ProtocolError } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, KeyRange, Namespace } from "@raftkv/protocol";
 import type { Permission, RoleInfo, UserInfo } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { WHOAMI_CALL, authChangeCall, authQueryCall } from "../calls/auth-calls.js";
 import type { Call } from "../calls/call.js";
@@ -132,7 +133,7 @@ export class Auth {
   ): Promise<void> {
     if (!ACCESSES.has(access)) {
       const message = `the access is ${JSON.stringify(access)}: "read", "write", "readwrite" and "append" are allowed`;
-      throw new RaftKvError("INVALID_ARGUMENT", message);
+      throw invalid(message);
     }
     refuseWiderRange("auth.allow", "opens", keys, options);
     const permission = { access, range: this.#rangeOf(keys) };

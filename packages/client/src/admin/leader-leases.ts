@@ -1,5 +1,6 @@
-import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX, RaftKvError } from "@raftkv/protocol";
+import { LEASE_MARGIN_PERCENT, LEASE_MARGIN_PERCENT_MAX } from "@raftkv/protocol";
 import type { LeaderLeases as LeaderLeasesStatus } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Call } from "../calls/call.js";
 import { LeaderLeasesSetCall, LeaderLeasesShowCall } from "../calls/member-calls.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
@@ -44,7 +45,7 @@ export class LeaderLeases {
     const margin = options.marginPercent ?? LEASE_MARGIN_PERCENT;
     if (!Number.isInteger(margin) || margin < 1 || margin > LEASE_MARGIN_PERCENT_MAX) {
       const message = `marginPercent is ${String(margin)}: 1 to ${LEASE_MARGIN_PERCENT_MAX} are allowed`;
-      throw new RaftKvError("INVALID_ARGUMENT", message);
+      throw invalid(message);
     }
     return this.#submit(new LeaderLeasesSetCall(margin), options) as Promise<LeaderLeasesStatus>;
   }

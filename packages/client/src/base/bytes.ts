@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "./invalid.js";
 
 /** A key or a value. Strings are stored as UTF-8. */
 export type Bytes = string | Uint8Array;
@@ -14,13 +14,12 @@ export type KindOf<K extends Bytes> = K extends string ? string : Uint8Array;
 export function toBytes(what: string, bytes: unknown): Uint8Array {
   if (typeof bytes === "string") {
     if ((bytes as WellFormedness).isWellFormed()) return Buffer.from(bytes, "utf8");
-    throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is a string with half of a surrogate pair in it`);
+    throw invalid(`the ${what} is a string with half of a surrogate pair in it`);
   }
   if (bytes instanceof Uint8Array) return bytes;
   // Under Jest, an array may come from another vm context, which has its own Uint8Array class.
   if (types.isUint8Array(bytes)) return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
+  throw invalid(
     `the ${what} is ${bytes === null ? "null" : typeof bytes}: a string or a Uint8Array is expected`,
   );
 }

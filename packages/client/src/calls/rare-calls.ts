@@ -13,52 +13,24 @@ import {
   sessionKeepAliveRequest,
   sessionOpenRequest,
 } from "@raftkv/protocol";
-import type { ErrorReply, RaftKvError, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
-import type { Route } from "../transport/leader-finder.js";
+import type { ErrorReply, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
 import type { Call } from "./call.js";
 import { bytesFault } from "./call.js";
 
 type Answer = Exclude<Reply, ErrorReply>;
 
-/** A generic call for infrequent operations, where allocating closures does not matter. */
-class RareCall implements Call {
-  readonly op: Op;
-  readonly isWrite: boolean;
-  readonly #request: (id: number, deadlineMs: number) => WireRequest;
-  readonly #result: (reply: Answer) => unknown;
-
-  constructor(
-    op: Op,
-    isWrite: boolean,
-    request: (id: number, deadlineMs: number) => WireRequest,
-    result: (reply: Answer) => unknown,
-  ) {
-    this.op = op;
-    this.isWrite = isWrite;
-    this.#request = request;
-    this.#result = result;
-  }
-
-  /** Reads take the "write" route too, because only the leader serves leases, sessions and the catalog. */
-  get route(): Route {
-    return "write";
-  }
-
-  get isIdempotent(): boolean {
-    return false;
-  }
-
-  fault(): RaftKvError | null {
-    return null;
-  }
-
-  toWire(id: number, deadlineMs: number): WireRequest {
-    return this.#request(id, deadlineMs);
-  }
-
-  resultOf(reply: Answer): unknown {
-    return reply.op === this.op ? this.#result(reply) : undefined;
-  }
+/**
+ * Makes a call for an infrequent operation, where allocating closures does not matter. Reads take the "write" route
+ * too, because only the leader serves leases, sessions and the catalog.
+ */
+function rareCall(
+  op: Op,
+  isWrite: boolean,
+  toWire: (id: number, deadlineMs: number) => WireRequest,
+  result: (reply: Answer) => unknown,
+): Call {
+  const resultOf = (reply: Answer): unknown => (reply.op === op ? result(reply) : undefined);
+  return { op, route: "write", isWrite, isIdempotent: false, fault: () => null, toWire, resultOf };
 }
 
 function fieldsOf(reply: Answer): unknown {
@@ -67,20 +39,20 @@ function fieldsOf(reply: Answer): unknown {
 }
 
 export function leaseGrantCall(ttlMs: number): Call {
-  return new RareCall(Op.leaseGrant, true, (id, ms) => leaseGrantRequest(id, ms, ttlMs), fieldsOf);
+  return rareCall(Op.leaseGrant, true, (id, ms) => leaseGrantRequest(id, ms, ttlMs), fieldsOf);
 }
 
 export function leaseRevokeCall(lease: number): Call {
-  return new RareCall(Op.leaseRevoke, true, (id, ms) => leaseRevokeRequest(id, ms, lease), fieldsOf);
+  return rareCall(Op.leaseRevoke, true, (id, ms) => leaseRevokeRequest(id, ms, lease), fieldsOf);
 }
 
 /** A keep-alive is safe to repeat, so it is not treated as a write. */
 export function leaseKeepAliveCall(leases: readonly number[]): Call {
-  return new RareCall(Op.leaseKeepAlive, false, (id, ms) => leaseKeepAliveRequest(id, ms, leases), fieldsOf);
+  return rareCall(Op.leaseKeepAlive, false, (id, ms) => leaseKeepAliveRequest(id, ms, leases), fieldsOf);
 }
 
 export function leaseTimeToLiveCall(lease: number, keys: (bytes: Uint8Array) => unknown): Call {
-  return new RareCall(
+  return rareCall(
     Op.leaseTimeToLive,
     false,
     (id, ms) => leaseTimeToLiveRequest(id, ms, lease, true),
@@ -94,35 +66,35 @@ export function leaseTimeToLiveCall(lease: number, keys: (bytes: Uint8Array) => 
 
 export function leaseListCall(): Call {
   const result = (reply: Answer): unknown => (reply.op === Op.leaseList ? reply.leases : undefined);
-  return new RareCall(Op.leaseList, false, leaseListRequest, result);
+  return rareCall(Op.leaseList, false, leaseListRequest, result);
 }
 
 /** This call is safe to repeat, because a duplicate only leaves an unused session that expires. */
 export function sessionOpenCall(ttlMs: number): Call {
-  return new RareCall(Op.sessionOpen, false, (id, ms) => sessionOpenRequest(id, ms, ttlMs), fieldsOf);
+  return rareCall(Op.sessionOpen, false, (id, ms) => sessionOpenRequest(id, ms, ttlMs), fieldsOf);
 }
 
 export function sessionKeepAliveCall(): Call {
-  return new RareCall(Op.sessionKeepAlive, false, sessionKeepAliveRequest, fieldsOf);
+  return rareCall(Op.sessionKeepAlive, false, sessionKeepAliveRequest, fieldsOf);
 }
 
 export function compactCall(revision: number): Call {
-  return new RareCall(Op.compact, true, (id, ms) => compactRequest(id, ms, revision), fieldsOf);
+  return rareCall(Op.compact, true, (id, ms) => compactRequest(id, ms, revision), fieldsOf);
 }
 
 export function revisionRaiseCall(revision: number): Call {
   const request = (id: number, ms: number): WireRequest => revisionRaiseRequest(id, ms, revision, true);
-  return new RareCall(Op.revisionRaise, true, request, fieldsOf);
+  return rareCall(Op.revisionRaise, true, request, fieldsOf);
 }
 
 export function catalogCall(): Call {
-  return new RareCall(Op.catalog, false, catalogRequest, fieldsOf);
+  return rareCall(Op.catalog, false, catalogRequest, fieldsOf);
 }
 
 export function catalogChangeCall(expectedVersion: number, routes: readonly RouteChange[]): Call {
   const request = (id: number, ms: number): WireRequest =>
     catalogChangeRequest(id, ms, expectedVersion, routes);
-  return new RareCall(Op.catalogChange, true, request, fieldsOf);
+  return rareCall(Op.catalogChange, true, request, fieldsOf);
 }
 
 /** This read takes the "write" route to the leader, because only the leader has the clock by which keys expire. */

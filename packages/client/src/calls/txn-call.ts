@@ -9,6 +9,7 @@ import {
   txnRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, Limits, Reply, Txn, TxnOp, TxnOpResult, WireRequest } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { keyValueFromReply } from "../model/key-value.js";
 import type { Route } from "../transport/leader-finder.js";
 import type { OperationResult, Transaction } from "../model/operations.js";
@@ -96,7 +97,7 @@ function txnFault(txn: Txn, limits: Limits, depth = 1): RaftKvError | null {
   // retry would also fail the other requests on that connection.
   if (depth > TXN_DEPTH_MAX) {
     const message = `transactions are nested more than ${TXN_DEPTH_MAX} levels deep`;
-    return new RaftKvError("INVALID_ARGUMENT", message);
+    return invalid(message);
   }
   for (const { range, target, operand } of txn.compares) {
     const fault = rangeFault(range, limits);

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
@@ -33,7 +33,7 @@ export async function consume(
 ): Promise<void> {
   CONSUME_OPTIONS.check("consume", options);
   if (typeof handler !== "function")
-    throw new RaftKvError("INVALID_ARGUMENT", `the handler is ${typeof handler}: a function is expected`);
+    throw invalid(`the handler is ${typeof handler}: a function is expected`);
   const { batchSize, follow = true, takeOverMs } = options;
   // Unrelated fields of the caller's object, such as `limit`, must not be passed on as read options.
   const reading = Object.entries(options).filter(([name]) => Object.hasOwn(FOLLOW_NAMES, name));

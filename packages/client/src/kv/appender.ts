@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, queueMicrotask, setTimeout } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
 import { TxnCall } from "../calls/txn-call.js";
 import { Chain, brokenError } from "../requests/chain.js";
 import { checkOperation } from "../model/operations.js";
@@ -325,7 +326,7 @@ function isPromise(value: unknown): value is PromiseLike<unknown> {
 
 function toCall(operations: readonly Operation[], requests: Requests): TxnCall {
   if (!Array.isArray(operations) || operations.length === 0) {
-    throw new RaftKvError("INVALID_ARGUMENT", "a batch is an array of at least one operation");
+    throw invalid("a batch is an array of at least one operation");
   }
   const ops = (operations as readonly Operation[]).map(checkOperation);
   const call = new TxnCall({

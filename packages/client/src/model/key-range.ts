@@ -1,6 +1,7 @@
-import { RaftKvError, prefixRange, singleKey } from "@raftkv/protocol";
+import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import { misspeltOption, nearestName } from "@raftkv/protocol/options";
+import { invalid } from "../base/invalid.js";
 import { isBytes, toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { RANGE_FIELDS } from "../options/option-names.js";
@@ -40,7 +41,7 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
     return { range: nonEmpty(start, end), asText: typeof fields.prefix === "string" };
   }
   if (fields?.start === undefined) {
-    throw new RaftKvError("INVALID_ARGUMENT", "a range is { prefix }, or { start, end }");
+    throw invalid("a range is { prefix }, or { start, end }");
   }
   const start = toBytes("key", fields.start);
   const end = fields.end === undefined || fields.end === null ? null : toBytes("key", fields.end);
@@ -49,7 +50,7 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
 
 function nonEmpty(start: Uint8Array, end: Uint8Array | null): KeyRange {
   if (end === null || Buffer.compare(start, end) < 0) return { start, end };
-  throw new RaftKvError("INVALID_ARGUMENT", "the range ends at or before its start");
+  throw invalid("the range ends at or before its start");
 }
 
 function isWithin({ start, end }: KeyRange, bound: unknown): boolean {
@@ -107,7 +108,7 @@ export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range
   const stray = strayBound(keys);
   if (stray !== null) {
     const message = `${call}() was given a prefix and "${stray}" outside it: a bound is a whole key that begins with the prefix`;
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
   const refuse = (name: string, advice = `it ${verb} all keys of the range`): void =>
     refuseOption(`${call}() has no option "${name}": ${advice}`);

@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
 import { RENEWALS, Renewals } from "../base/renewals.js";
 import { callListener } from "../base/listener.js";
 import { NO_OPTIONS, OptionNames } from "../options/option-names.js";
@@ -60,7 +61,7 @@ export function toMarginPercent(value: number | undefined): number {
   if (value === undefined) return MARGIN_PERCENT;
   if (Number.isFinite(value) && value >= 1 && value <= MARGIN_PERCENT_MAX) return value;
   const message = `marginPercent is ${String(value)}: allowed is from 1 to ${MARGIN_PERCENT_MAX}`;
-  throw new RaftKvError("INVALID_ARGUMENT", message);
+  throw invalid(message);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { EVERYTHING, PLAIN_PUT, RaftKvError } from "@raftkv/protocol";
+import { EVERYTHING, PLAIN_PUT } from "@raftkv/protocol";
 import type {
   Compare,
   CompareRelation,
@@ -9,6 +9,7 @@ import type {
   TxnOp,
   TxnPut,
 } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
 import { checkKeysAndOptions, checkRangeFields, refuseWiderRange, toKeyRange } from "./key-range.js";
@@ -185,7 +186,7 @@ export function append(
   if (other !== undefined) {
     const message =
       "in a transaction, the records of one append() must share one timestampMs: use one append() per timestamp";
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
   const [name, matchSeq, fence] = [
     toStreamName(stream),
@@ -226,20 +227,14 @@ export function checkNamespace({ then, else: otherwise }: Transaction, prefix: s
   for (const branch of [then, otherwise])
     for (const { namespace, nested } of branch) {
       if (namespace !== undefined && namespace !== prefix)
-        throw new RaftKvError(
-          "INVALID_ARGUMENT",
-          "the job's queue and the transaction come from different namespaces",
-        );
+        throw invalid("the job's queue and the transaction come from different namespaces");
       if (nested !== null) checkNamespace(nested, prefix);
     }
 }
 
 export function checkOperation(given: Operation): Operation {
   if ((given as Operation | null | undefined)?.op !== undefined) return given;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    "an operation must be created with put(), get(), del(), increment(), append() or txn()",
-  );
+  throw invalid("an operation must be created with put(), get(), del(), increment(), append() or txn()");
 }
 
 /** Returns undefined for a plain put, which nodes of every version support. @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -247,7 +242,7 @@ export function toPutExtra(fields: PutFields): PutExtra | undefined {
   const { anyKey, keepTtl, lease, ttlSeconds } = fields;
   if (keepTtl === true) {
     if (toLeaseId(lease) !== 0 || (ttlSeconds !== undefined && ttlSeconds !== null))
-      throw new RaftKvError("INVALID_ARGUMENT", "keepTtl cannot be combined with ttlSeconds or lease");
+      throw invalid("keepTtl cannot be combined with ttlSeconds or lease");
     return { ...PLAIN_PUT, keepLease: true, anyKey: anyKey === true };
   }
   let ttlMs = ttlSeconds === undefined || ttlSeconds === null ? 0 : toTtlMs(ttlSeconds);
@@ -267,8 +262,7 @@ export function toTouchExtra<Fields extends TouchFields>(
 ): PutExtra {
   names.check("touch", fields);
   const ttlSeconds = (fields as Partial<Fields> | undefined)?.ttlSeconds;
-  if (ttlSeconds === undefined)
-    throw new RaftKvError("INVALID_ARGUMENT", "touch() needs a TTL, as in touch(key, { ttlSeconds: 60 })");
+  if (ttlSeconds === undefined) throw invalid("touch() needs a TTL, as in touch(key, { ttlSeconds: 60 })");
   return { ...PLAIN_PUT, ttlMs: toTtlMs(ttlSeconds), keepValue: true };
 }
 
@@ -281,14 +275,14 @@ export function toIncrement<Fields extends IncrementFields>(
   // A JavaScript caller may pass `{ ttlSeconds }` as a third argument. If that were ignored, the key would not expire.
   if (surplus[0] !== undefined) {
     const message = "increment() takes two arguments, as in increment(key, { by: 1, ttlSeconds: 60 })";
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
   const isFields = typeof given === "object";
   if (isFields) names.check("increment", given, key);
   const by = isFields ? (given.by ?? 1) : given;
   if (!Number.isSafeInteger(by)) {
     const shown = typeof by === "number" ? by : `a ${typeof by}`;
-    throw new RaftKvError("INVALID_ARGUMENT", `by is ${shown}: a safe integer is expected`);
+    throw invalid(`by is ${shown}: a safe integer is expected`);
   }
   const ttlMs = isFields && given.ttlSeconds !== undefined ? toTtlMs(given.ttlSeconds) : 0;
   // `by + 0` turns -0 into 0, because -0 would be encoded as a float.
@@ -300,10 +294,7 @@ export function toLeaseId(lease: Lease | number | undefined): number {
   // An invalid lease from a JavaScript caller must not be ignored, or the key would never expire.
   const id: unknown = typeof lease === "number" ? lease : (lease as Lease | null)?.id;
   if (typeof id === "number") return toCount("lease", id, 0);
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `lease is of type ${typeof lease}: a Lease is expected, or the id of one`,
-  );
+  throw invalid(`lease is of type ${typeof lease}: a Lease is expected, or the id of one`);
 }
 
 export function toSelection(
@@ -314,7 +305,7 @@ export function toSelection(
   const { order } = given;
   if (order !== undefined && order !== "ascending" && order !== "descending") {
     const allowed = `"ascending" and "descending" are allowed`;
-    throw new RaftKvError("INVALID_ARGUMENT", `order is ${JSON.stringify(order)}: ${allowed}`);
+    throw invalid(`order is ${JSON.stringify(order)}: ${allowed}`);
   }
   return {
     range,

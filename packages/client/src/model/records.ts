@@ -1,5 +1,6 @@
-import { CHUNK_KEY_BYTES, RaftKvError, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
+import { CHUNK_KEY_BYTES, decodeChunk, encodeRecords, parseChunkKey } from "@raftkv/protocol";
 import type { StreamRecordBytes } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { isBytes, toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { asBuffer, textOrBase64 } from "../base/key-value-forms.js";
@@ -151,8 +152,4 @@ export function recordsOfKey(kv: { readonly key: Bytes; readonly value: Uint8Arr
 
 function textOf(bytes: Uint8Array): string {
   return asBuffer(bytes).toString("utf8");
-}
-
-function invalid(message: string): RaftKvError {
-  return new RaftKvError("INVALID_ARGUMENT", message);
 }

@@ -1,5 +1,6 @@
 // Converts between JSON text and values that a schema has checked.
 import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { warnOfLosses } from "./json-losses.js";
 
@@ -31,10 +32,7 @@ export function toSchema<Input, Output>(
 ): Schema<Input, Output> | null {
   if (given === undefined || given === null) return null;
   if (typeof (given as Partial<Schema>)["~standard"]?.validate === "function") return given;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    "schema must be a Standard Schema, such as one of Zod 3.24 or later",
-  );
+  throw invalid("schema must be a Standard Schema, such as one of Zod 3.24 or later");
 }
 
 /**
@@ -87,7 +85,7 @@ function validate<Output>(value: unknown, schema: Schema<unknown, Output>, subje
   const result = schema["~standard"].validate(value);
   if ("then" in result) {
     result.then(undefined, () => {});
-    throw new RaftKvError("INVALID_ARGUMENT", "the schema must validate synchronously");
+    throw invalid("the schema must validate synchronously");
   }
   if (!result.issues) return result.value;
   const shown = result.issues.slice(0, ISSUES_SHOWN).map(describeIssue).join("; ");

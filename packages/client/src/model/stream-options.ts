@@ -1,5 +1,6 @@
 import { FENCE_BYTES_MAX, RaftKvError, STREAM_NAME_BYTES_MAX } from "@raftkv/protocol";
 import type { StreamChange, StreamSettings } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
@@ -127,8 +128,4 @@ function short(what: string, bytes: Uint8Array, limit: number): Uint8Array {
   throw new RaftKvError("TOO_LARGE", `${what} has ${bytes.length} bytes, the cluster takes ${limit}`, {
     limit,
   });
-}
-
-function invalid(message: string): RaftKvError {
-  return new RaftKvError("INVALID_ARGUMENT", message);
 }

@@ -1,5 +1,5 @@
-import { RaftKvError } from "@raftkv/protocol";
 import type { Compare, NestedTxn } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { Bytes } from "../base/bytes.js";
 import { checkOperation } from "./operations.js";
 import type { Operation, OperationResult, Transaction } from "./operations.js";
@@ -43,10 +43,7 @@ export class Txn<K extends Bytes = Bytes> {
   if(...compares: readonly Compare[]): Txn<K> {
     for (const one of compares) {
       if ((one as Compare | undefined)?.range === undefined)
-        throw new RaftKvError(
-          "INVALID_ARGUMENT",
-          "if() takes conditions such as compare(key).version.equals(0)",
-        );
+        throw invalid("if() takes conditions such as compare(key).version.equals(0)");
     }
     return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);
   }
@@ -76,7 +73,7 @@ export class Txn<K extends Bytes = Bytes> {
     }
     if (this.#commit !== null) return this.#commit(this.build(), options) as Promise<TxnResult<K>>;
     const message = "txn() creates a nested transaction, which cannot be committed: use client.txn()";
-    return Promise.reject(new RaftKvError("INVALID_ARGUMENT", message));
+    return Promise.reject(invalid(message));
   }
 
   build(): Transaction {
@@ -96,7 +93,7 @@ function refuseAwait(given: readonly unknown[]): void {
   const [, reject] = given;
   if (typeof reject !== "function") return;
   const message = "a transaction was awaited without commit(): await its commit() instead";
-  (reject as (error: unknown) => void)(new RaftKvError("INVALID_ARGUMENT", message));
+  (reject as (error: unknown) => void)(invalid(message));
 }
 
 /** Uses duck typing, because a transaction may come from another copy of this library. */

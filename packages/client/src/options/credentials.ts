@@ -1,4 +1,5 @@
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 
@@ -16,7 +17,7 @@ export function toCredentials(user: string | undefined, password: Password | und
   if (user === undefined && password === undefined) return null;
   if (user === undefined || password === undefined) {
     const message = "user and password must be given together; a certificate login needs neither";
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
   if (typeof password === "function") return { user: toName("user", user), password: () => ask(password) };
   const bytes = toPassword(password);
@@ -37,12 +38,12 @@ export function toPassword(password: unknown): Uint8Array {
   const bytes = toBytes("password", password);
   // An empty password usually comes from an unset variable, so it is rejected.
   if (bytes.length > 0 && bytes.length <= PASSWORD_BYTES_MAX) return Uint8Array.from(bytes);
-  throw new RaftKvError("INVALID_ARGUMENT", `a password has 1 to ${PASSWORD_BYTES_MAX} bytes`);
+  throw invalid(`a password has 1 to ${PASSWORD_BYTES_MAX} bytes`);
 }
 
 export function toName(what: "user" | "role", name: unknown): string {
   if (typeof name === "string" && name !== "" && toBytes(what, name).length <= AUTH_NAME_BYTES_MAX)
     return name;
   const message = `the name of a ${what} is a text of 1 to ${AUTH_NAME_BYTES_MAX} bytes`;
-  throw new RaftKvError("INVALID_ARGUMENT", message);
+  throw invalid(message);
 }

@@ -1,4 +1,5 @@
-import { RaftKvError } from "@raftkv/protocol";
+import type { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { parseEndpointList } from "./endpoint-list.js";
 import { toSecureDial } from "./tls-options.js";
 import type { SecureDial, TlsOptions } from "./tls-options.js";
@@ -34,8 +35,4 @@ function noEndpoint(entry: unknown): RaftKvError {
   const wanted =
     "host:port or [ipv6]:port with a port of 1 to 65535 is expected, with https:// in front for TLS";
   return invalid(`endpoint ${JSON.stringify(entry)}: ${wanted}`);
-}
-
-function invalid(message: string): RaftKvError {
-  return new RaftKvError("INVALID_ARGUMENT", message);
 }

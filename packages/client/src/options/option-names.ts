@@ -1,5 +1,5 @@
-import { RaftKvError } from "@raftkv/protocol";
 import { mistakenName, misspeltOption } from "@raftkv/protocol/options";
+import { invalid } from "../base/invalid.js";
 import { adviceOn, warnOfOption, tolerateFields, refuseOption } from "./refusal.js";
 import { whyNotIgnored } from "./restricting-fields.js";
 
@@ -77,7 +77,7 @@ export class OptionNames<Options extends object> {
     const kind = options === null ? "null" : `a ${typeof options}`;
     const message = `the options of ${call}() are ${kind}: an object is expected, with ${this.names.join(", ")}`;
     // Null is always rejected, because the call would crash on reading its fields.
-    if (options === null) throw new RaftKvError("INVALID_ARGUMENT", message);
+    if (options === null) throw invalid(message);
     refuseOption(message);
   }
 

@@ -1,6 +1,7 @@
-import type { Welcome } from "@raftkv/protocol";
-import { DEADLINE_MS_MAX, RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
+import type { RaftKvError, Welcome } from "@raftkv/protocol";
+import { DEADLINE_MS_MAX, TTL_MS_MAX } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toCredentials } from "./credentials.js";
 import type { Credentials, Password } from "./credentials.js";
 import { toBytes } from "../base/bytes.js";
@@ -176,43 +177,43 @@ export function toMilliseconds(name: string, value: number | undefined, otherwis
   if (value === undefined) return otherwise;
   if (Number.isFinite(value) && value > 0 && value <= DEADLINE_MS_MAX) return Math.ceil(value);
   const allowed = `above 0 and up to ${DEADLINE_MS_MAX} milliseconds`;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: allowed is ${allowed}`);
+  throw invalid(`${name} is ${String(value)}: allowed is ${allowed}`);
 }
 
 export function toSignal(signal: AbortSignal | null | undefined): AbortSignal | null {
   if (signal === undefined || signal === null) return null;
   if (typeof signal.addEventListener === "function" && typeof signal.aborted === "boolean") return signal;
-  throw new RaftKvError("INVALID_ARGUMENT", `signal is ${typeof signal}: an AbortSignal is expected`);
+  throw invalid(`signal is ${typeof signal}: an AbortSignal is expected`);
 }
 
 export function toCallback<T>(name: string, callback: T | null | undefined): T | null {
   if (callback === undefined || callback === null) return null;
   if (typeof callback === "function") return callback;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${typeof callback}: a function is expected`);
+  throw invalid(`${name} is ${typeof callback}: a function is expected`);
 }
 
 export function toTtlMs(ttlSeconds: number): number {
   const ttlMs = Math.ceil(ttlSeconds * 1000);
   if (ttlMs >= 1 && ttlMs <= TTL_MS_MAX) return ttlMs;
   const allowed = `above 0 and up to ${TTL_MS_MAX / 1000} seconds`;
-  throw new RaftKvError("INVALID_ARGUMENT", `ttlSeconds is ${String(ttlSeconds)}: allowed is ${allowed}`);
+  throw invalid(`ttlSeconds is ${String(ttlSeconds)}: allowed is ${allowed}`);
 }
 
 /** Throws unless the value is a non-negative safe integer (J). */
 export function toCount(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${String(value)}: a whole number from 0 is expected`);
+  throw invalid(`${name} is ${String(value)}: a whole number from 0 is expected`);
 }
 
 export function toText(name: string, value: string | undefined): string {
   if (typeof value === "string" && value !== "") return value;
-  throw new RaftKvError("INVALID_ARGUMENT", `${name} is ${JSON.stringify(value)}: a text is expected`);
+  throw invalid(`${name} is ${JSON.stringify(value)}: a text is expected`);
 }
 
 /** Checks only the types of the routes' fields. The cluster validates their values. */
 export function toRoutes(routes: readonly RouteChange[]): readonly RouteChange[] {
-  if (!Array.isArray(routes)) throw new RaftKvError("INVALID_ARGUMENT", "routes is no array");
+  if (!Array.isArray(routes)) throw invalid("routes is no array");
   return (routes as readonly (RouteChange | undefined)[]).map((route) => {
     const checked = {
       routeId: toCount("routeId", route?.routeId ?? Number.NaN, 0),
@@ -230,14 +231,11 @@ export function isLinearizable(consistency: GetOptions["consistency"] = "lineari
   if (consistency === "linearizable") return true;
   if (consistency === "serializable") return false;
   const allowed = `"linearizable" and "serializable" are allowed`;
-  throw new RaftKvError("INVALID_ARGUMENT", `consistency is ${JSON.stringify(consistency)}: ${allowed}`);
+  throw invalid(`consistency is ${JSON.stringify(consistency)}: ${allowed}`);
 }
 
 export function toSize(name: string, value: number | undefined, otherwise: number): number {
   if (value === undefined) return otherwise;
   if (Number.isSafeInteger(value) && value > 0) return value;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `${name} is ${String(value)}: a whole number of bytes from 1 is expected`,
-  );
+  throw invalid(`${name} is ${String(value)}: a whole number of bytes from 1 is expected`);
 }

@@ -1,15 +1,15 @@
-import { RaftKvError } from "@raftkv/protocol";
 import { isRefused, nearestName, unknownFields, warnOfFields, warnOnce } from "@raftkv/protocol/options";
+import { invalid } from "../base/invalid.js";
 
 /** Throws INVALID_ARGUMENT for a clear mistake. With RAFTKV_UNKNOWN_OPTIONS=warn, it only warns. */
 export function refuseOption(message: string): void {
-  if (isRefused({ isMistake: true })) throw new RaftKvError("INVALID_ARGUMENT", message);
+  if (isRefused({ isMistake: true })) throw invalid(message);
   warnOnce([message], () => message);
 }
 
 /** Warns once about an option that has no effect. With RAFTKV_UNKNOWN_OPTIONS=refuse, it throws INVALID_ARGUMENT. */
 export function warnOfOption(message: string): void {
-  if (isRefused({ isMistake: false })) throw new RaftKvError("INVALID_ARGUMENT", message);
+  if (isRefused({ isMistake: false })) throw invalid(message);
   warnOnce([message], () => message);
 }
 
@@ -23,8 +23,7 @@ export function tolerateFields(
 ): void {
   const [first] = fields;
   if (first === undefined) return;
-  if (isRefused({ isMistake: false }))
-    throw new RaftKvError("INVALID_ARGUMENT", `${owner} has no option "${first}": ${advice(first)}`);
+  if (isRefused({ isMistake: false })) throw invalid(`${owner} has no option "${first}": ${advice(first)}`);
   warnOfFields(owner, fields, advice);
 }
 

@@ -1,4 +1,5 @@
-import { RaftKvError, TTL_MS_MAX } from "@raftkv/protocol";
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
@@ -67,22 +68,14 @@ const NAME_BYTES_MAX = 256;
 /** Checks a queue's name or a job's id. Both become parts of keys and are printed in lists. */
 export function toName(what: string, given: string): string {
   const bytes = toBytes(what, toText(`the ${what}`, given)).length;
-  if (bytes > NAME_BYTES_MAX)
-    throw new RaftKvError(
-      "INVALID_ARGUMENT",
-      `the ${what} has ${bytes} bytes: allowed are ${NAME_BYTES_MAX}`,
-    );
-  if (/\p{Cc}/u.test(given))
-    throw new RaftKvError("INVALID_ARGUMENT", `the ${what} has a control character in it`);
+  if (bytes > NAME_BYTES_MAX) throw invalid(`the ${what} has ${bytes} bytes: allowed are ${NAME_BYTES_MAX}`);
+  if (/\p{Cc}/u.test(given)) throw invalid(`the ${what} has a control character in it`);
   return given;
 }
 
 export function toQueueName(given: string): string {
   if (!toName("queue's name", given).includes("/")) return given;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `the queue's name ${JSON.stringify(given)} must not contain a slash`,
-  );
+  throw invalid(`the queue's name ${JSON.stringify(given)} must not contain a slash`);
 }
 
 function shown(value: unknown): string {
@@ -91,16 +84,10 @@ function shown(value: unknown): string {
 
 export function toDuration(name: string, value: number): number {
   if (Number.isFinite(value) && value >= 0 && value <= TTL_MS_MAX) return Math.ceil(value);
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `${name} is ${shown(value)}: allowed is 0 to ${TTL_MS_MAX} milliseconds`,
-  );
+  throw invalid(`${name} is ${shown(value)}: allowed is 0 to ${TTL_MS_MAX} milliseconds`);
 }
 
 export function toAmount(name: string, value: number, max: number): number {
   if (Number.isInteger(value) && value >= 1 && value <= max) return value;
-  throw new RaftKvError(
-    "INVALID_ARGUMENT",
-    `${name} is ${shown(value)}: allowed is a whole number from 1 to ${max}`,
-  );
+  throw invalid(`${name} is ${shown(value)}: allowed is a whole number from 1 to ${max}`);
 }

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { compare, put } from "../model/operations.js";
 import type { JobOperation } from "../model/operations.js";
 import { NO_OPTIONS } from "../options/option-names.js";
@@ -132,10 +132,7 @@ export class Queue<Input = unknown, Output = Input> {
     if (part !== undefined) refuseOption(`purge() has no option "${part}": it removes all such jobs`);
     REQUEST_OPTIONS.check("purge", options);
     if (which !== "dead" && which !== "all")
-      throw new RaftKvError(
-        "INVALID_ARGUMENT",
-        `purge() takes "dead" or "all", not ${JSON.stringify(which)}`,
-      );
+      throw invalid(`purge() takes "dead" or "all", not ${JSON.stringify(which)}`);
     return purgeJobs(this.#context, which, requestOptionsOf(options));
   }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { inspect } from "node:util";
-import { RaftKvError } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
 import { toCallback, toTtlMs } from "../options/options.js";
 import { leaveLine } from "../recipes/waiting-line.js";
 import { backoffMs } from "../base/backoff.js";
@@ -36,7 +36,7 @@ export class Worker {
   ) {
     WORKER_OPTIONS.check("work", options);
     if (typeof handler !== "function")
-      throw new RaftKvError("INVALID_ARGUMENT", `the handler is ${typeof handler}: a function is expected`);
+      throw invalid(`the handler is ${typeof handler}: a function is expected`);
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
     const listener = toCallback("onError", options.onError) ?? warnOf(context.name);

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { OptionNames } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
 import { isLinearizable, toCallback, toCount, toMilliseconds, toSignal, toSize } from "../options/options.js";
@@ -113,8 +113,4 @@ function toPlace(name: string, given: object, allowed: readonly Start["by"][]): 
   if (by !== undefined && others.length === 0) return { by, at: toCount(`${name}.${by}`, value, 0) };
   const forms = [...allowed.map((one) => `{ ${one} }`), ...(name === "from" ? ['"first"'] : [])];
   throw invalid(`${name} is one of ${forms.join(", ")}`);
-}
-
-function invalid(message: string): RaftKvError {
-  return new RaftKvError("INVALID_ARGUMENT", message);
 }

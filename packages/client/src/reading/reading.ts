@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { EventIterator } from "../watch/watch-iterator.js";
@@ -45,11 +46,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
 
   /** Yields the records that arrived together as one non-empty array. */
   async *batches(): AsyncGenerator<readonly StreamRecord[], void, undefined> {
-    if (this.#isBegun)
-      throw new RaftKvError(
-        "INVALID_ARGUMENT",
-        "the result of read() can be iterated only once: call read() again",
-      );
+    if (this.#isBegun) throw invalid("the result of read() can be iterated only once: call read() again");
     this.#isBegun = true;
     const source = this.#source;
     const { context, plan, signal: ending } = source;

@@ -1,6 +1,6 @@
-import { RaftKvError } from "@raftkv/protocol";
 import type { StreamInfo as WireInfo, StreamListReply } from "@raftkv/protocol";
 import { unknownFields } from "@raftkv/protocol/options";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { streamListCall } from "../calls/stream-calls.js";
@@ -31,10 +31,7 @@ export async function* listStreams(
 ): AsyncGenerator<StreamInfo, void, undefined> {
   const given = selection as Partial<typeof selection> | null;
   if (given?.prefix === undefined)
-    throw new RaftKvError(
-      "INVALID_ARGUMENT",
-      "streams() takes { prefix } as its first argument and options as its second",
-    );
+    throw invalid("streams() takes { prefix } as its first argument and options as its second");
   tolerateFields(
     "the first argument of streams()",
     unknownFields(given, ["prefix"]),

@@ -1,4 +1,5 @@
 import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes } from "../base/bytes.js";
 import { takeTurn } from "./candidate.js";
@@ -83,7 +84,7 @@ export class Election {
     this.#warnOfElectionOptions(options as ElectionOptions);
     if (this.#isWaiting || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
       const message = `this candidate of ${this.#label} is already campaigning or leading: create another with client.election()`;
-      throw new RaftKvError("INVALID_ARGUMENT", message);
+      throw invalid(message);
     }
     const candidacy = {
       queue: this.#queue,

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import type { KeyValueClient } from "../kv/key-value-client.js";
 import type { StmBody } from "./stm-attempt.js";
 import type { KeyValue } from "../model/key-value.js";
@@ -99,5 +99,5 @@ export class JsonValues<Input = unknown, Output = Input> {
 
 function toText(what: string, given: unknown): string {
   if (typeof given === "string") return given;
-  throw new RaftKvError("INVALID_ARGUMENT", `the ${what} is of type ${typeof given}: a string is expected`);
+  throw invalid(`the ${what} is of type ${typeof given}: a string is expected`);
 }

@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { takeTurn, tryTurn } from "./candidate.js";
 import type { Candidacy } from "./candidate.js";
 import type { RecipeClient } from "./recipe-client.js";
@@ -115,12 +115,12 @@ export async function withLock<T>(
   options: LockOptions | TryLockOptions,
 ): Promise<T> {
   if (typeof work !== "function") {
-    throw new RaftKvError("INVALID_ARGUMENT", `work is ${typeof work}: a function is expected`);
+    throw invalid(`work is ${typeof work}: a function is expected`);
   }
   LOCK_OPTIONS.check("withLock", options, name);
   // The types forbid `wait: false`, but JavaScript can pass it, and the work must not run without the lock.
   if (options.wait === false) {
-    throw new RaftKvError("INVALID_ARGUMENT", "withLock() waits for the lock: lock() takes `wait: false`");
+    throw invalid("withLock() waits for the lock: lock() takes `wait: false`");
   }
   const lock = await waitForLock(client, name, options);
   try {

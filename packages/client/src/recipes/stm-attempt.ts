@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare } from "@raftkv/protocol";
+import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import type { Bytes, KindOf } from "../base/bytes.js";
 import type { RecipeClient } from "./recipe-client.js";
@@ -172,8 +173,7 @@ export class Attempt implements Stm {
   enqueue(job: JobOperation): void {
     const { id, op } = Object(job) as Partial<JobOperation>;
     const key = typeof id === "string" && op?.kind === "txn" ? op.compares[0]?.range.start : undefined;
-    if (key === undefined)
-      throw new RaftKvError("INVALID_ARGUMENT", "tx.enqueue() takes the result of queue.job()");
+    if (key === undefined) throw invalid("tx.enqueue() takes the result of queue.job()");
     const name = this.#nameOf(key);
     if (!this.#jobs.has(name)) this.#jobs.set(name, job);
   }
@@ -252,7 +252,7 @@ export class Attempt implements Stm {
   #refuseIfOver(): void {
     if (!this.#isOver) return;
     const message = "the transaction has ended: its body must await every call that it makes";
-    throw new RaftKvError("INVALID_ARGUMENT", message);
+    throw invalid(message);
   }
 }
 

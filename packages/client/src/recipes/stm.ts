@@ -1,5 +1,6 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
 import type { RequestOptions } from "../options/options.js";
 import { closedError } from "../requests/outcome.js";
 import { whenAborted } from "../base/when-aborted.js";
@@ -73,7 +74,7 @@ export async function transact<Result>(
   options: TransactOptions,
 ): Promise<Result> {
   if (typeof body !== "function") {
-    throw new RaftKvError("INVALID_ARGUMENT", `the body is ${typeof body}: a function is expected`);
+    throw invalid(`the body is ${typeof body}: a function is expected`);
   }
   return new RetryLoop(context, options).run(body);
 }

@@ -45,7 +45,7 @@ export class LeaseKeeper {
     const sentAt = performance.now();
     const signal = toSignal(options.signal);
     const reply = await this.#dispatcher.submit(leaseGrantCall(ttlMs), timeoutMs, signal);
-    signal?.throwIfAborted();
+    if (signal?.aborted === true) throw unknownOutcome("the call was aborted", signal.reason);
     const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);

@@ -1,5 +1,5 @@
 import type { RequestRefusal } from "@raftkv/node";
-import { AUTH_NAME_BYTES_MAX, singleKey } from "@raftkv/protocol";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX, singleKey } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Permission } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -20,7 +20,6 @@ import { rangeOf } from "../kv/keys.js";
 import type { Keys } from "../kv/keys.js";
 import { checkKeys } from "../kv/validate.js";
 import { Auth, NO_BYTES } from "../wire/index.js";
-import { attemptOf, newPasswordOf } from "./passwords.js";
 
 /** Indexed by etcd's permission type. */
 const ACCESSES: readonly Permission["access"][] = ["read", "write", "readwrite"];
@@ -158,4 +157,40 @@ function toPermission({ access, range: { end, start } }: Permission, role: strin
     key: isAllKeys ? FIRST_KEY : start,
     range_end: isOneKey ? NO_BYTES : (end ?? TO_THE_END),
   };
+}
+
+// Passwords are byte strings. A JSON string with a lone surrogate has no UTF-8 encoding, so it is not a password.
+
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/**
+ * Validates a new password and returns its bytes. An empty password passes here, because the node rejects it later.
+ * @throws {StatusError}
+ */
+function newPasswordOf(request: {
+  readonly password: string | Buffer;
+  readonly hashedPassword: string;
+}): Buffer {
+  const invalid = (message: string): never => refuse(ownError(STATUS.invalidArgument, message));
+  if (request.hashedPassword !== "") invalid("bcrypt hashes are not supported: send the password itself");
+  const bytes = bytesOf(request.password) ?? invalid("a password in JSON must be valid UTF-8");
+  return bytes.length <= PASSWORD_BYTES_MAX
+    ? bytes
+    : invalid(`a password must be at most ${PASSWORD_BYTES_MAX} bytes`);
+}
+
+/**
+ * Returns the bytes of a password given at login. raftkv 0.2.0 replaced invalid UTF-8 with U+FFFD before hashing, so a
+ * hash that it stored matches only the altered password, `legacyForm`. If nothing is replaced, `legacyForm` is null.
+ * @throws {StatusError} if the password is too long.
+ */
+function attemptOf(given: string | Buffer): { password: Buffer; legacyForm: Buffer | null } {
+  if (Buffer.byteLength(given) > PASSWORD_BYTES_MAX) refuse(AUTH_FAILED);
+  const password = bytesOf(given) ?? NO_BYTES;
+  const legacyForm = Buffer.from(given.toString());
+  return { password, legacyForm: legacyForm.equals(password) ? null : legacyForm };
+}
+
+function bytesOf(password: string | Buffer): Buffer | null {
+  return typeof password === "string" && LONE_SURROGATE.test(password) ? null : Buffer.from(password);
 }

@@ -17,24 +17,23 @@ export async function sendSaved<Refusal>(
   idleMs: number,
   save: (take: TakePiece) => Promise<Refusal | null>,
 ): Promise<Refusal | null> {
-  const receiver = new Receiver(response, idleMs);
-  let hasBegun = false;
+  let receiver = null as Receiver | null;
   try {
     const refusal = await save(async (bytes) => {
-      if (!hasBegun) response.writeHead(200, { "content-type": "application/octet-stream" });
-      hasBegun = true;
+      if (receiver === null) response.writeHead(200, { "content-type": "application/octet-stream" });
+      receiver ??= new Receiver(response, idleMs);
       if (!receiver.isGone && !response.write(bytes)) await receiver.drained();
       if (receiver.isGone) throw new Error("the snapshot's receiver is gone");
     });
-    if (hasBegun) response.end();
+    if (receiver !== null) response.end();
     return refusal;
   } catch (error) {
-    if (!hasBegun) throw error;
+    if (receiver === null) throw error;
     // The HTTP status has already been sent, so abort the response. The client detects the truncated body.
     response.destroy(error as Error);
     return null;
   } finally {
-    receiver.close();
+    receiver?.close();
   }
 }
 

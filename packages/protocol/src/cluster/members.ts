@@ -1,9 +1,8 @@
 import type { LeaderHint } from "../errors.js";
-import { list } from "../reply/key-value.js";
 import { leaderFromWire, leaderToWire } from "./leader.js";
 import { ProtocolError } from "../errors.js";
 import { isMemberName } from "../member-name.js";
-import { count, describe, text, tuple } from "../wire/values.js";
+import { count, describe, list, text, tuple } from "../wire/values.js";
 import { Op } from "../op.js";
 import type { WireReply } from "../reply/reply-encode.js";
 import type { WireRequest } from "../request/request-encode.js";

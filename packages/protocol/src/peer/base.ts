@@ -9,7 +9,7 @@ import type {
   Term,
 } from "raft-ts";
 import { ProtocolError } from "../errors.js";
-import { count, describe, text, tuple } from "../wire/values.js";
+import { boolean, count, describe, list, text, tuple } from "../wire/values.js";
 
 /** Encodes the point at which a compacted log starts. The configuration is the same JSON as in a log entry. */
 export function baseToWire(base: LogBase): readonly unknown[] {
@@ -37,24 +37,19 @@ function configurationFrom(json: string): Configuration {
     throw new ProtocolError(`the configuration is ${describe(value)}: an object is expected`);
   }
   const fields = value as Partial<Record<keyof Configuration, unknown>>;
-  if (typeof fields.autoLeave !== "boolean") {
-    throw new ProtocolError(`autoLeave is ${describe(fields.autoLeave)}: a boolean is expected`);
-  }
   return {
     voters: servers(fields.voters, "voters"),
     outgoing: servers(fields.outgoing, "outgoing"),
     learners: servers(fields.learners, "learners"),
     witnesses: servers(fields.witnesses, "witnesses"),
-    autoLeave: fields.autoLeave,
+    autoLeave: boolean(fields.autoLeave, "autoLeave"),
     lease: lease(fields.lease),
     ...directory(fields.directory),
   };
 }
 
 function servers(value: unknown, name: string): ServerId[] {
-  if (!Array.isArray(value))
-    throw new ProtocolError(`the ${name} are ${describe(value)}: an array is expected`);
-  return (value as readonly unknown[]).map((id) => text(id, `one of the ${name}`) as ServerId);
+  return list(value, `the ${name}`).map((id) => text(id, `one of the ${name}`) as ServerId);
 }
 
 function lease(value: unknown): LeaseSettings | null {
@@ -69,11 +64,8 @@ function lease(value: unknown): LeaseSettings | null {
 function directory(value: unknown): Pick<Configuration, "directory"> {
   if (value === undefined || value === null) return {};
   const { members, removed } = value as Partial<Record<keyof MemberDirectory, unknown>>;
-  if (!Array.isArray(members))
-    throw new ProtocolError(`the directory's members are ${describe(members)}: an array is expected`);
-  return {
-    directory: { members: (members as readonly unknown[]).map(entry), removed: servers(removed, "removed") },
-  };
+  const entries = list(members, "the directory's members").map(entry);
+  return { directory: { members: entries, removed: servers(removed, "removed") } };
 }
 
 function entry(value: unknown): MemberEntry {

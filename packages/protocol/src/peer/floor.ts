@@ -1,5 +1,4 @@
-import { ProtocolError } from "../errors.js";
-import { count, describe, text, tuple } from "../wire/values.js";
+import { count, list, text, tuple } from "../wire/values.js";
 
 /** Two unsigned 64-bit integers, big-endian. */
 const PING_BYTES = 16;
@@ -17,9 +16,7 @@ export function floorsToWire(floors: readonly LogFloor[]): readonly unknown[] {
 
 /** @throws {ProtocolError} if the value is malformed (C6). */
 export function floorsFromWire(value: unknown): LogFloor[] {
-  if (!Array.isArray(value))
-    throw new ProtocolError(`the floors are ${describe(value)}: an array is expected`);
-  return (value as readonly unknown[]).map((floor) => {
+  return list(value, "the floors").map((floor) => {
     const [serverId, term, index] = tuple(floor, 3, "a floor");
     return {
       serverId: text(serverId, "a floor's server id"),

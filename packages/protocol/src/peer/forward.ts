@@ -1,9 +1,8 @@
 import { ProtocolError } from "../errors.js";
-import { list } from "../reply/key-value.js";
 import { unpackArray } from "../wire/frame-reader.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
-import { count, describe, packedBytesMax, tuple } from "../wire/values.js";
+import { bytes as wireBytes, count, describe, list, packedBytesMax, tuple } from "../wire/values.js";
 
 const CALLS = 1;
 const ANSWERS = 2;
@@ -49,7 +48,7 @@ export function decodeForwardCalls(bytes: Buffer): ForwardCalls {
     hasLightClients: fields[1] === true,
     session: count(fields[2], "the session"),
     answeredBelow: count(fields[3], "the number below which all is answered"),
-    writes: bytesOf(fields[4], "the writes"),
+    writes: wireBytes(fields[4], "the writes"),
     requests: framesOf(fields[5], "the requests"),
     users: list(fields[6], "the users").map((user) => count(user, "a user")),
   };
@@ -65,7 +64,7 @@ export function decodeForwardAnswers(bytes: Buffer): ForwardAnswers {
   const fields = fieldsOf(bytes, ANSWERS, 4);
   return {
     hasLightClients: fields[1] === true,
-    results: bytesOf(fields[2], "the results"),
+    results: wireBytes(fields[2], "the results"),
     replies: framesOf(fields[3], "the replies"),
   };
 }
@@ -78,12 +77,6 @@ function fieldsOf(bytes: Buffer, kind: number, length: number): readonly unknown
   );
 }
 
-function bytesOf(value: unknown, name: string): Buffer {
-  if (Buffer.isBuffer(value)) return value;
-  throw new ProtocolError(`${name} are ${describe(value)}: bytes are expected`);
-}
-
 function framesOf(value: unknown, name: string): Buffer[] {
-  if (Array.isArray(value)) return (value as readonly unknown[]).map((frame) => bytesOf(frame, name));
-  throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
+  return list(value, name).map((frame) => wireBytes(frame, name));
 }

@@ -2,7 +2,7 @@ import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
-import { count, describe, text, tuple } from "../wire/values.js";
+import { boolean, count, describe, list, text, tuple } from "../wire/values.js";
 import { floorsFromWire, floorsToWire } from "./floor.js";
 import type { LogFloor } from "./floor.js";
 
@@ -169,15 +169,13 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     auto = null,
     voters = null,
   ] = fields.slice(5);
-  if (!Array.isArray(members))
-    throw new ProtocolError(`the members are ${describe(members)}: an array is expected`);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
     name: text(fields[1], "the name"),
     serverId: text(fields[2], "the server id"),
     advertisePeer: text(fields[3], "the peer address"),
     advertiseClient: text(fields[4], "the client address"),
-    members: (members as readonly unknown[]).map(memberFromWire),
+    members: list(members, "the members").map(memberFromWire),
     membersIndex: count(membersIndex, "the members' index"),
     restored: restored === null ? null : text(restored, "the restored snapshot"),
     logFormat: count(logFormat, "the log's format"),
@@ -194,14 +192,12 @@ function roundsFromWire(value: unknown): FormingRounds {
 
 function memberFromWire(value: unknown): PeerMember {
   const [name, serverId, peer, client, witness] = tuple(value, 5, "a member");
-  if (typeof witness !== "boolean")
-    throw new ProtocolError(`whether a member is a witness is ${describe(witness)}: a boolean is expected`);
   return {
     name: text(name, "a member's name"),
     serverId: serverId === null ? null : text(serverId, "a member's server id"),
     peer: text(peer, "a member's peer address"),
     client: client === null ? null : text(client, "a member's client address"),
-    witness,
+    witness: boolean(witness, "whether a member is a witness"),
   };
 }
 

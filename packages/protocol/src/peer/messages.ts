@@ -3,7 +3,7 @@ import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
-import { count, describe, isByteArray, tuple } from "../wire/values.js";
+import { count, describe, isByteArray, list, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
 
 /** A Raft message as sent between nodes. The entries of an append are their concatenated log frames (W2). */
@@ -154,12 +154,9 @@ export function decodePeerFrame(
   ends: { readonly from: ServerId; readonly to: ServerId },
 ): PeerFrame {
   const frame = tuple(unpackArray(bytes), 2, "a peer's frame");
-  const items = frame[1];
-  if (!Array.isArray(items))
-    throw new ProtocolError(`the messages are ${describe(items)}: an array is expected`);
   return {
     group: count(frame[0], "the group") as GroupId,
-    messages: (items as readonly unknown[]).map((item) => decodeMessage(item, ends)),
+    messages: list(frame[1], "the messages").map((item) => decodeMessage(item, ends)),
   };
 }
 

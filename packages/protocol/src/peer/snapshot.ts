@@ -3,7 +3,7 @@ import { ProtocolError } from "../errors.js";
 import { pack } from "../wire/frame-writer.js";
 import type { PackedFrame } from "../wire/frame-writer.js";
 import { unpackArray } from "../wire/frame-reader.js";
-import { count, describe, tuple } from "../wire/values.js";
+import { bytes as wireBytes, count, describe, tuple } from "../wire/values.js";
 import { baseFromWire, baseToWire } from "./base.js";
 import { clockFrom } from "./clock.js";
 import type { ClockMessage } from "./clock.js";
@@ -94,9 +94,11 @@ function bodyFrom(code: unknown, fields: readonly unknown[]): SnapshotBody {
       return { kind: "begin", base: baseFromWire(tuple(fields, 1, "a begin")[0]) };
     case CODES.chunk: {
       const [number, chunk] = tuple(fields, 2, "a chunk");
-      if (!Buffer.isBuffer(chunk))
-        throw new ProtocolError(`a chunk is ${describe(chunk)}: bytes are expected`);
-      return { kind: "chunk", number: count(number, "the chunk's number"), bytes: chunk };
+      return {
+        kind: "chunk",
+        number: count(number, "the chunk's number"),
+        bytes: wireBytes(chunk, "a chunk"),
+      };
     }
     case CODES.ack:
       return { kind: "ack", next: count(tuple(fields, 1, "an ack")[0], "the next chunk") };

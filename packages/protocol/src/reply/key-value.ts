@@ -1,5 +1,4 @@
-import { ProtocolError } from "../errors.js";
-import { count, describe, tuple } from "../wire/values.js";
+import { bytes, count, list, tuple } from "../wire/values.js";
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 
@@ -44,14 +43,4 @@ export function previousFromWire(value: unknown): KeyValue | null {
 
 export function keyValuesFromWire(value: unknown): readonly KeyValue[] {
   return list(value, "the keys with their values").map(keyValueFromWire);
-}
-
-export function bytes(value: unknown, name: string): Buffer {
-  if (Buffer.isBuffer(value)) return value;
-  throw new ProtocolError(`${name} is ${describe(value)}: bytes are expected`);
-}
-
-export function list(value: unknown, name: string): readonly unknown[] {
-  if (Array.isArray(value)) return value as readonly unknown[];
-  throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
 }

@@ -86,5 +86,5 @@ function passBytes(reader: FrameReader, depth: number, subject: string): number 
 }
 
 function wanted(subject: string, found: unknown, expected: string): ProtocolError {
-  return new ProtocolError(`${subject} ${describe(found)}: ${expected} wanted`);
+  return new ProtocolError(`${subject} ${describe(found)}: ${expected} expected`);
 }

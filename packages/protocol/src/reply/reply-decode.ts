@@ -3,14 +3,14 @@ import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.j
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
 import { readColumns } from "./read-columns.js";
-import { bytes, keyValuesFromWire, list, previousFromWire } from "./key-value.js";
+import { keyValuesFromWire, previousFromWire } from "./key-value.js";
 import { leaderFromWire } from "../cluster/leader.js";
 import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
 import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
 import { FrameReader } from "../wire/frame-reader.js";
 import { appendedFromWire, streamReplyFromWire } from "../stream/stream-replies.js";
-import { boolean, count, describe, integer, isCount, text, tuple } from "../wire/values.js";
+import { boolean, bytes, count, describe, integer, isCount, list, text, tuple } from "../wire/values.js";
 import {
   NODE_FRAME_EVENTS,
   NODE_FRAME_LEADER,

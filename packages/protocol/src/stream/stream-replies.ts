@@ -1,9 +1,8 @@
 import type { StreamInfo } from "../model.js";
 import { Op } from "../op.js";
-import { bytes, list } from "../reply/key-value.js";
 import type { Appended, Reply } from "../reply/reply.js";
 import type { WireReply } from "../reply/reply-encode.js";
-import { boolean, count, tuple } from "../wire/values.js";
+import { boolean, bytes, count, list, tuple } from "../wire/values.js";
 
 /** The numeric fields of a stream in wire order. They follow name, fence and requireFence. */
 const NUMBERS = [

@@ -58,3 +58,13 @@ export function integer(value: unknown, name: string): number {
   if (Number.isSafeInteger(value)) return value as number;
   throw new ProtocolError(`${name} is ${describe(value)}: a safe integer is expected`);
 }
+
+export function bytes(value: unknown, name: string): Buffer {
+  if (Buffer.isBuffer(value)) return value;
+  throw new ProtocolError(`${name} is ${describe(value)}: bytes are expected`);
+}
+
+export function list(value: unknown, name: string): readonly unknown[] {
+  if (Array.isArray(value)) return value as readonly unknown[];
+  throw new ProtocolError(`${name} are ${describe(value)}: an array is expected`);
+}

@@ -45,7 +45,7 @@ async function createRoot(auth: Auth, options: { readonly timeoutMs: number }): 
   await auth.grant("root", "root", options);
 }
 
-export function authCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   const tell = (context: Context, json: boolean, status: { readonly enabled: boolean }): ExitCode =>
     sayDone(context, json, `authentication is ${status.enabled ? "on" : "off"}`, status);
   return parser

@@ -103,7 +103,7 @@ async function change(
   return sayDone(context, argv.json, `${how === "addRole" ? "added" : "deleted"} role ${role}`, { role });
 }
 
-export function roleCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 role <command>\n\nManages roles, which define the keys that users may read and write.")
     .command(

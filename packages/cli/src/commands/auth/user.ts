@@ -70,7 +70,7 @@ async function sayUsers(context: Context, json: boolean, found: UserInfo | reado
   return EXIT.done;
 }
 
-export function userCommands(parser: Argv, chosen: Chosen): Argv {
+export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
     .usage("$0 user <command>\n\nManages users and their roles.")
     .command(
