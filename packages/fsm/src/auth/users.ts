@@ -116,24 +116,19 @@ export class Users {
   }
 
   read(reader: ByteReader): void {
-    const list = <Item>(read: (reader: ByteReader) => Item): Item[] => {
-      const items: Item[] = [];
-      for (let left = reader.varint(); left > 0; left--) items.push(read(reader));
-      return items;
-    };
     this.enabled = reader.byte() !== 0;
     this.revision = reader.varint();
     this.lastNumber = reader.varint();
-    list(() =>
+    reader.list(() =>
       this.#set({
         name: readName(reader),
         id: reader.varint(),
         number: reader.varint(),
         secret: readSecret(reader),
-        roles: list(readName),
+        roles: reader.list(readName),
       }),
     );
-    list(() => this.#roles.set(readName(reader), list(readPermission)));
+    reader.list(() => this.#roles.set(readName(reader), reader.list(readPermission)));
   }
 
   #changed(): void {

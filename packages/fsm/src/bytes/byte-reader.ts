@@ -69,6 +69,13 @@ export class ByteReader {
     return this.bytes.subarray(this.at - length, this.at);
   }
 
+  /** Reads a count, and then that many items. */
+  list<Item>(read: (reader: ByteReader) => Item): Item[] {
+    const items: Item[] = [];
+    for (let left = this.varint(); left > 0; left--) items.push(read(this));
+    return items;
+  }
+
   /** Skips a blob and returns its length. Afterwards the blob's bytes end at `at`. */
   skipBlob(): number {
     const length = this.varint();

@@ -66,6 +66,11 @@ export class ByteWriter {
     this.#target?.set(bytes, this.at);
     this.at += bytes.length;
   }
+
+  list<Item>(items: readonly Item[], write: (writer: ByteWriter, item: Item) => void): void {
+    this.varint(items.length);
+    for (const item of items) write(this, item);
+  }
 }
 
 /** Returns the output of `write` in a buffer of exactly that size. Calls `write` twice. */

@@ -226,8 +226,7 @@ function writeCommand(writer: ByteWriter, command: Command): void {
       for (const number of [command.nowMs, command.version, command.seq]) writer.varint(number);
       return;
     case "expire":
-      writer.varint(command.keys.length);
-      for (const key of command.keys) writer.blob(key);
+      writer.list(command.keys, (_, key) => writer.blob(key));
       return;
     case "revisionRaise":
       writer.varint(command.revision);
@@ -253,16 +252,14 @@ function writeCommand(writer: ByteWriter, command: Command): void {
       writer.varint(command.lease);
       return;
     case "leaseKeepAlive":
-      writer.varint(command.leases.length);
-      for (const lease of command.leases) writer.varint(lease);
+      writer.list(command.leases, (_, lease) => writer.varint(lease));
       return;
     case "compact":
       writer.varint(command.revision);
       return;
     case "catalogChange":
       writer.varint(command.expectedVersion);
-      writer.varint(command.routes.length);
-      for (const route of command.routes) writeRoute(writer, route);
+      writer.list(command.routes, (_, route) => writeRoute(writer, route));
       return;
     case "settingsChange":
       writeSettings(writer, command.settings);
@@ -308,7 +305,7 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
         seq: reader.varint(),
       };
     case "expire":
-      return { kind, keys: readList(reader, () => reader.blob()) };
+      return { kind, keys: reader.list(() => reader.blob()) };
     case "revisionRaise":
       return { kind, revision: reader.varint(), compact: reader.byte() !== 0 };
     case "authChange":
@@ -326,12 +323,12 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
     case "leaseRevoke":
       return { kind, lease: reader.varint() };
     case "leaseKeepAlive":
-      return { kind, leases: readList(reader, () => reader.varint()) };
+      return { kind, leases: reader.list(() => reader.varint()) };
     case "compact":
       return { kind, revision: reader.varint() };
     case "catalogChange": {
       const expectedVersion = reader.varint();
-      return { kind, expectedVersion, routes: readList(reader, () => readRoute(reader)) };
+      return { kind, expectedVersion, routes: reader.list(() => readRoute(reader)) };
     }
     case "settingsChange":
       return { kind, settings: readSettings(reader) };
@@ -350,12 +347,6 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
     case "hashCheck":
       return { kind };
   }
-}
-
-function readList<Item>(reader: ByteReader, read: () => Item): Item[] {
-  const items: Item[] = [];
-  for (let left = reader.varint(); left > 0; left--) items.push(read());
-  return items;
 }
 
 function writeRoute(writer: ByteWriter, route: RouteChange): void {

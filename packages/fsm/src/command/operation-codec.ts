@@ -127,16 +127,9 @@ export function writeTxn(writer: ByteWriter, txn: Txn): void {
 }
 
 export function readTxn(reader: ByteReader): NestedTxn {
-  const compares: Compare[] = [];
-  for (let left = reader.varint(); left > 0; left--) compares.push(readCompare(reader));
-  const then = readOps(reader);
-  return { kind: "txn", compares, then, else: readOps(reader) };
-}
-
-function readOps(reader: ByteReader): TxnOp[] {
-  const ops: TxnOp[] = [];
-  for (let left = reader.varint(); left > 0; left--) ops.push(readOp(reader));
-  return ops;
+  const compares = reader.list(readCompare);
+  const then = reader.list(readOp);
+  return { kind: "txn", compares, then, else: reader.list(readOp) };
 }
 
 function writeOp(writer: ByteWriter, op: TxnOp): void {

@@ -82,7 +82,7 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
     case "delete":
       writer.varint(result.revision);
       writer.varint(result.deleted);
-      writeList(writer, result.previous, writeEntry);
+      writer.list(result.previous, writeEntry);
       return;
     case "txn":
       writer.varint(result.revision);
@@ -97,7 +97,7 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
       writer.varint(result.deleted);
       return;
     case "leaseKeepAlive":
-      writeList(writer, result.leases, (_, { lease, ttlMs }) => {
+      writer.list(result.leases, (_, { lease, ttlMs }) => {
         writer.varint(lease);
         writer.varint(ttlMs);
       });
@@ -119,8 +119,7 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
       writer.varint(result.version);
       return;
     case "clock":
-      for (const ids of [result.leases, result.sessions])
-        writeList(writer, ids, (_, id) => writer.varint(id));
+      for (const ids of [result.leases, result.sessions]) writer.list(ids, (_, id) => writer.varint(id));
       writer.varint(result.deleted);
       return;
     case "settingsChange":
@@ -169,7 +168,7 @@ export function readResult(reader: ByteReader): CommandResult {
         kind,
         revision: reader.varint(),
         deleted: reader.varint(),
-        previous: readList(reader, readEntry),
+        previous: reader.list(readEntry),
       };
     case "txn":
       return { kind, revision: reader.varint(), ...readOutcome(reader) };
@@ -178,7 +177,7 @@ export function readResult(reader: ByteReader): CommandResult {
     case "leaseRevoke":
       return { kind, revision: reader.varint(), deleted: reader.varint() };
     case "leaseKeepAlive":
-      return { kind, leases: readList(reader, () => ({ lease: reader.varint(), ttlMs: reader.varint() })) };
+      return { kind, leases: reader.list(() => ({ lease: reader.varint(), ttlMs: reader.varint() })) };
     case "sessionOpen":
       return { kind, session: reader.varint(), ttlMs: reader.varint() };
     case "sessionKeepAlive":
@@ -191,8 +190,8 @@ export function readResult(reader: ByteReader): CommandResult {
     case "catalogChange":
       return { kind, version: reader.varint() };
     case "clock": {
-      const leases = readList(reader, () => reader.varint());
-      const sessions = readList(reader, () => reader.varint());
+      const leases = reader.list(() => reader.varint());
+      const sessions = reader.list(() => reader.varint());
       return { kind, leases, sessions, deleted: reader.varint() };
     }
     case "settingsChange":
@@ -239,11 +238,11 @@ function readAppended(reader: ByteReader): Appended {
 
 function writeOutcome(writer: ByteWriter, outcome: TxnOutcome): void {
   writer.byte(outcome.succeeded ? 1 : 0);
-  writeList(writer, outcome.results, writeOpResult);
+  writer.list(outcome.results, writeOpResult);
 }
 
 function readOutcome(reader: ByteReader): TxnOutcome {
-  return { succeeded: reader.byte() !== 0, results: readList(reader, readOpResult) };
+  return { succeeded: reader.byte() !== 0, results: reader.list(readOpResult) };
 }
 
 function writeOpResult(writer: ByteWriter, result: OpResult): void {
@@ -254,7 +253,7 @@ function writeOpResult(writer: ByteWriter, result: OpResult): void {
       return;
     case "delete":
       writer.varint(result.deleted);
-      writeList(writer, result.previous, writeEntry);
+      writer.list(result.previous, writeEntry);
       return;
     case "increment":
       writer.signed(result.value);
@@ -265,7 +264,7 @@ function writeOpResult(writer: ByteWriter, result: OpResult): void {
     case "get":
       writer.byte((result.more ? 1 : 0) | (result.count === null ? 0 : 2));
       if (result.count !== null) writer.varint(result.count);
-      writeList(writer, result.entries, writeEntry);
+      writer.list(result.entries, writeEntry);
       return;
     case "txn":
       writeOutcome(writer, result);
@@ -280,7 +279,7 @@ function readOpResult(reader: ByteReader): OpResult {
     case "put":
       return { kind, previous: readOptional(reader) };
     case "delete":
-      return { kind, deleted: reader.varint(), previous: readList(reader, readEntry) };
+      return { kind, deleted: reader.varint(), previous: reader.list(readEntry) };
     case "increment":
       return { kind, value: reader.signed() };
     case "append":
@@ -288,7 +287,7 @@ function readOpResult(reader: ByteReader): OpResult {
     case "get": {
       const flags = reader.byte();
       const count = (flags & 2) === 0 ? null : reader.varint();
-      return { kind, entries: readList(reader, readEntry), more: (flags & 1) !== 0, count };
+      return { kind, entries: reader.list(readEntry), more: (flags & 1) !== 0, count };
     }
     case "txn":
       return { kind, ...readOutcome(reader) };
@@ -325,19 +324,4 @@ function writeOptional(writer: ByteWriter, entry: KeyValue | null): void {
 
 function readOptional(reader: ByteReader): KeyValue | null {
   return reader.byte() === 0 ? null : readEntry(reader);
-}
-
-function writeList<Item>(
-  writer: ByteWriter,
-  items: readonly Item[],
-  write: (writer: ByteWriter, item: Item) => void,
-): void {
-  writer.varint(items.length);
-  for (const item of items) write(writer, item);
-}
-
-function readList<Item>(reader: ByteReader, read: (reader: ByteReader) => Item): Item[] {
-  const items: Item[] = [];
-  for (let left = reader.varint(); left > 0; left--) items.push(read(reader));
-  return items;
 }

@@ -25,7 +25,5 @@ export function writeAlarms(writer: ByteWriter, alarms: readonly Alarm[]): void 
 }
 
 export function readAlarms(reader: ByteReader): Alarm[] {
-  const alarms: Alarm[] = [];
-  for (let left = reader.varint(); left > 0; left--) alarms.push(readAlarm(reader));
-  return alarms;
+  return reader.list(readAlarm);
 }

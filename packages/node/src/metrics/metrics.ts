@@ -63,8 +63,8 @@ let ofProcess: Registry | null = null;
 function processMetrics(): Registry {
   if (ofProcess === null) {
     ofProcess = new Registry();
-    const { system, user } = process.cpuUsage();
     collectDefaultMetrics({ register: ofProcess });
+    const { system, user } = process.cpuUsage();
     // prom-client counts CPU time only from this moment on, so the time used earlier is added to its counters.
     const earlierMicros = { cpu: system + user, cpu_system: system, cpu_user: user };
     for (const [name, micros] of Object.entries(earlierMicros))
