@@ -5,6 +5,8 @@ export interface Overrides {
   readonly workloads: readonly string[];
   /** Likewise for the faults. "none" runs without any. */
   readonly faults: readonly string[];
+  /** Makes the run short and busy, and leaves all repairs to the operator, so that it makes many kinds of calls quickly. */
+  readonly isBrief?: boolean;
 }
 
 export interface Outcome {

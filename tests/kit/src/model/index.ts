@@ -1,5 +1,5 @@
-export { contains } from "./keys.js";
-export type { ModelChange, ModelKeys } from "./keys.js";
+export { ModelKeys, contains } from "./keys.js";
+export type { ModelChange } from "./keys.js";
 export { Model, plain } from "./model.js";
 export type { ModelEntry, Summary } from "./model.js";
 export { infoOf, plainStream, recordsOf, trimPointOf } from "./streams.js";

@@ -33,7 +33,11 @@ export class SimulatedLoad extends Load {
   ): Promise<Client> {
     const drawn = options.timeoutMs === undefined ? drawSettings(this.#random) : {};
     const only = this.#oneAddress === null ? {} : { endpoints: [this.#oneAddress] };
-    return super.client({ ...this.#cluster.login, ...drawn, ...options, ...only }, endpoints);
+    const onMixedClusters = (reason: Error): void => this.#cluster.world.fail(reason);
+    return super.client(
+      { ...this.#cluster.login, onMixedClusters, ...drawn, ...options, ...only },
+      endpoints,
+    );
   }
 
   /** @throws {Error} a call has ended after its deadline. */
@@ -70,5 +74,10 @@ function drawSettings(random: Random): Partial<ConnectOptions> {
     sessions: random.chance(0.75),
     sessionTtlMs: random.pick([500, 1_000, 60_000]),
     silenceTimeoutMs: random.pick([500, 2_500]),
+    connectTimeoutMs: random.pick([500, 2_000]),
+    headStartMs: random.pick([1, 150]),
+    maxBufferedBytes: random.pick([64, 2 ** 20]),
+    maxFrameBytes: random.pick([2 ** 22, 2 ** 26]),
+    clientName: `client-${random.below(100)}`,
   };
 }

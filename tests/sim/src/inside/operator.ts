@@ -1,9 +1,10 @@
 import { RaftKvError } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import type { Client, MemberInfo } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { Line, SimulatedCluster } from "@raftkv/kit/sim";
+import { agrees, shown } from "./ledger/agrees.js";
 import { drawMachine } from "./plan.js";
 import type { Plan } from "./plan.js";
 
@@ -117,13 +118,47 @@ export class Operator {
     const name = `n${(this.#count += 1)}`;
     const initialCluster = cluster.names.map((other) => `${other}=${cluster.peer(other)}`).join(",");
     drawMachine(cluster.plan(name, { join: true, witness, initialCluster }), this.#random, this.#plan);
-    if (this.#random.chance(0.5)) this.revive(name);
+    const [learner, isMistyped] = [this.#random.chance(0.4), this.#random.chance(0.3)];
+    const peer = cluster.peer(name);
+    if (!isMistyped && this.#random.chance(0.5)) this.revive(name);
     await this.#insist(`${name} is added`, async ({ members }) => {
-      await members.add(name, { peer: cluster.peer(name), witness });
-      return true;
+      const list = await members.add(name, {
+        peer: isMistyped ? peer.replace(/\d+$/, "1") : peer,
+        witness,
+        learner,
+      });
+      return !learner || this.#demand(list, name, { willVote: false, witness });
     });
+    if (isMistyped)
+      await this.#insist(`${name} gets its address`, async ({ members }) =>
+        this.#demand(await members.update(name, { peer }), name, { peer }),
+      );
     this.revive(name);
+    if (learner) await this.#promote(name);
     await this.#awaitVote(name);
+  }
+
+  async #promote(name: string): Promise<void> {
+    const force = this.#random.chance(0.5);
+    await this.#insist(`${name} is promoted`, async ({ members }) => {
+      const list = await members.promote(name, { force }).catch((error: RaftKvError) => {
+        throw force && error.code === "QUORUM_AT_RISK"
+          ? new Error(`force has no effect: ${error.message}`)
+          : error;
+      });
+      return this.#demand(list, name, { role: "voter" });
+    });
+  }
+
+  #demand(list: readonly MemberInfo[], name: string, expected: Partial<MemberInfo>): true {
+    if (
+      agrees(
+        expected,
+        list.find((member) => member.name === name),
+      )
+    )
+      return true;
+    throw new Error(`${name} must have ${shown(expected)}, but the members are ${shown(list)}`);
   }
 
   async remove(name: string): Promise<void> {

@@ -55,7 +55,8 @@ export interface Plan {
 }
 
 export function drawPlan(random: Random, overrides: Overrides): Plan {
-  const nodes = random.pick([3, 3, 3, 3, 4, 5]);
+  const { isBrief = false } = overrides;
+  const nodes = random.pick(isBrief ? [3] : [3, 3, 3, 3, 4, 5]);
   const tickMs = random.pick([10, 25, 50]);
   const heartbeatMs = Math.max(tickMs, random.pick([50, 100, 150]));
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
@@ -71,21 +72,29 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (workloads.every(({ name }) => name.startsWith("etcd")) && random.chance(0.5))
     Object.assign(settings, { maxAnswerBytes: KIB });
   if (random.chance(0.3) && !faults.includes(ambush)) faults.push(ambush);
-  const isAuto = random.chance(AUTO_SHARE);
+  const isAuto = !isBrief && random.chance(AUTO_SHARE);
   if (isAuto) Object.assign(settings, { auto: true, replaceAfterMs: random.pick([100, 1_000, 3_000]) });
   if (isAuto && random.chance(0.7)) faults.push(random.pick([wipe, wipe, logDamage]));
-  const hasGrown = random.chance(GROWN_SHARE);
+  const hasGrown = !isBrief && random.chance(GROWN_SHARE);
   // The first member lists only itself, so only this file keeps it from beginning anew while it is cut off (R33).
   if (hasGrown) Object.assign(settings, { clusterFile: CLUSTER_FILE });
+  // Only a member that replaces a witness is added as one.
+  const witnessShare = isBrief && overrides.faults.includes("member") ? 1 : 0.2;
   return {
     isAuto,
-    cluster: { nodes, witnesses: !hasGrown && random.chance(0.2) ? 1 : 0, hasGrown, settings },
+    cluster: {
+      nodes,
+      witnesses: !hasGrown && random.chance(witnessShare) ? 1 : 0,
+      hasGrown,
+      settings,
+    },
     electionTimeoutMs,
     workloads,
     pauseMs: random.pick([100, 300, 1_000]),
     faults: named(FAULTS, overrides.faults) ?? faults,
     nemeses: random.between(1, 3),
     faultsMs: random.pick([5_000, 10_000, 20_000]),
+    ...(isBrief && { pauseMs: 100, nemeses: 3, faultsMs: 2_500 }),
   };
 }
 

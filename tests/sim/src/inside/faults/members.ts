@@ -23,16 +23,26 @@ export const transfer: Fault = {
   },
 };
 
+/** The changes of leader leases that may still take effect, and so overwrite another one. */
+const UNANSWERED = new WeakMap<Scene["client"], Set<{ isAlone: boolean }>>();
+
 export const leases: Fault = {
   name: "leases",
   strike(scene) {
     const { leaderLeases } = scene.client;
     const marginPercent = scene.random.pick([0, 5, 20, 50]);
-    return marginPercent === 0
-      ? attempt(scene, "leader leases are switched off", () => leaderLeases.off())
-      : attempt(scene, `leader leases get a margin of ${marginPercent} %`, () =>
-          leaderLeases.on({ marginPercent }),
-        );
+    const what = marginPercent === 0 ? "are switched off" : `get a margin of ${marginPercent} %`;
+    const rivals = UNANSWERED.get(scene.client) ?? new Set();
+    const own = { isAlone: rivals.size === 0 };
+    for (const rival of rivals) rival.isAlone = false;
+    UNANSWERED.set(scene.client, rivals.add(own));
+    return attempt(scene, `leader leases ${what}`, async () => {
+      await (marginPercent === 0 ? leaderLeases.off() : leaderLeases.on({ marginPercent }));
+      const shown = (await leaderLeases.show()).settings?.marginPercent ?? 0;
+      if (own.isAlone && shown !== marginPercent)
+        throw new Error(`leader leases ${what}, but show ${shown} %`);
+      rivals.delete(own);
+    });
   },
 };
 

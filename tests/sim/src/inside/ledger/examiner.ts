@@ -9,8 +9,11 @@ import type { Ledger, Step } from "./ledger.js";
 /** These errors follow from the state, so they are answers that the model must confirm. */
 const REFUSALS = new Set([
   "APPEND_CONDITION",
+  "CATALOG_VERSION_CONFLICT",
   "COMPACTED",
   "FUTURE_REVISION",
+  "INVALID_VALUE",
+  "KEY_NOT_FOUND",
   "LEASE_NOT_FOUND",
   "NOT_A_NUMBER",
   "RESERVED_KEY",
@@ -26,6 +29,12 @@ export const judgedAtOnce: Workload["judge"] = (history) =>
 
 export function isRefusal(error: unknown): error is RaftKvError {
   return error instanceof RaftKvError && REFUSALS.has(error.code);
+}
+
+export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
 }
 
 /** Sends a workload's requests, and compares each answer with the model as soon as it arrives. */

@@ -1,5 +1,5 @@
 import { NO_SESSION, decode } from "@raftkv/fsm";
-import type { Command, CommandResult } from "@raftkv/fsm";
+import type { Catalog, Command, CommandResult } from "@raftkv/fsm";
 import { Model, trimPointOf } from "@raftkv/kit/model";
 import type { ModelChange, ModelKeys, ModelStreams } from "@raftkv/kit/model";
 import type { World } from "@raftkv/kit/sim";
@@ -27,6 +27,7 @@ export interface Step {
   readonly isGapIgnored: boolean;
   readonly keys: ModelKeys;
   readonly streams: ModelStreams;
+  readonly catalog: Catalog;
 }
 
 /**
@@ -116,7 +117,7 @@ export class Ledger {
   }
 
   #note(command: Command | null, result: CommandResult | null, changes: readonly ModelChange[]): Step {
-    const { calendar, floor, index, keys, logTimeMs, revision, streams, term } = this.model;
+    const { calendar, catalog, floor, index, keys, logTimeMs, revision, streams, term } = this.model;
     const [atMs, elapsedMs] = [this.#world.current?.nowMs ?? 0, logTimeMs + calendar.skippedMs];
     this.steps.push({
       index,
@@ -131,6 +132,7 @@ export class Ledger {
       isGapIgnored: calendar.isForfeited,
       keys,
       streams,
+      catalog,
     });
     return this.last;
   }

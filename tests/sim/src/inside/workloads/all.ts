@@ -1,5 +1,10 @@
 import { WORKLOADS as REAL } from "@raftkv/jepsen-lite/run/workloads/all";
 import { appender } from "@raftkv/jepsen-lite/run/workloads/appender";
+import { lock } from "@raftkv/jepsen-lite/run/workloads/lock";
+import { queue } from "@raftkv/jepsen-lite/run/workloads/queue";
+import { startDeadJobs } from "./dead-jobs.js";
+import { startElection } from "./election.js";
+import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
@@ -10,16 +15,26 @@ import { mirror } from "./state/mirror.js";
 import { retention } from "./state/retention.js";
 import type { Workload } from "./workload.js";
 
-/** These workloads of jepsen-lite test retries, so they are given faults that cause retries. */
+/**
+ * The workloads of jepsen-lite that test retries are given faults that cause retries. Some get further clients, whose
+ * answers only the simulator's model can judge.
+ */
 const TUNING: Readonly<Record<string, Partial<Workload>>> = {
   counter: { faults: ["lost-replies"] },
-  queue: { faults: ["lost-replies", "client-link"] },
+  queue: { faults: ["lost-replies", "client-link"], start: together(queue.start, startDeadJobs) },
+  lock: { start: together(lock.start, startElection) },
   // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.
   appender: {
     faults: ["disk-full", "partition", "lost-replies"],
-    start: (stage) => appender.start({ ...stage, pauseMs: stage.pauseMs / 4 }),
+    start: together((stage) => appender.start({ ...stage, pauseMs: stage.pauseMs / 4 }), startPipelines),
   },
 };
+
+function together(...starts: readonly Workload["start"][]): Workload["start"] {
+  return async (stage) => {
+    for (const start of starts) await start({ ...stage, random: stage.random.fork() });
+  };
+}
 
 /** A heavy workload needs more data than a short run has. */
 export const WORKLOADS: readonly Workload[] = [

@@ -1,5 +1,5 @@
 // One client keeps several leases and watches for a long time, so that the library has to carry them through faults.
-import { RaftKvError, increment } from "@raftkv/client";
+import { RaftKvError, connect, increment } from "@raftkv/client";
 import type { Client, Watch } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
@@ -20,6 +20,8 @@ interface Follower {
   readonly watch: Watch<string>;
   /** The count in the last transaction that the watch has delivered, or null if it has delivered none. */
   count: number | null;
+  /** Whether the watch has reported an outage, and not yet its end. */
+  isOut: boolean;
 }
 
 interface Run {
@@ -48,6 +50,8 @@ export const keeper: Workload = {
         count(run, writer, timeoutMs),
       );
     });
+    const { clusterId } = await stage.cluster.leader();
+    load.loop(random.fork(), 8 * pauseMs, () => visit(stage, String(clusterId)));
     for (let at = 0; at < HOLDERS; at += 1) {
       const own = random.fork();
       load.loop(own, pauseMs, () => hold(stage, client, writer, own));
@@ -57,14 +61,38 @@ export const keeper: Workload = {
     const run = RUNS.get(load) as Run;
     const started = await Promise.all(run.followers.map(({ watch }) => watch.started));
     const { value } = await count(run, client);
-    const isComplete = ({ count: seen, watch }: Follower): boolean =>
-      (seen ?? 0) >= value || watch.endReason === "failed";
+    const isComplete = ({ count: seen, isOut, watch }: Follower): boolean =>
+      ((seen ?? 0) >= value && !isOut) || watch.endReason === "failed";
     await until(`the watches from ${started.join()} reach count ${value}`, () =>
       run.followers.every(isComplete),
     );
+    for (const { watch } of run.followers) await watch[Symbol.asyncDispose]();
+    if (run.followers.some(({ watch }) => watch.endReason === null))
+      throw new Error("a watch outlives its disposal");
   },
   judge: (history) => judgement(history, true, "checked during the run", [], []),
 };
+
+/** A client connects only to the cluster that it names, not after its signal has aborted, and not after its disposal. */
+async function visit({ cluster, random }: Stage, clusterId: string): Promise<void> {
+  const other = clusterId.replace(/.$/, (last) => (last === "0" ? "1" : "0"));
+  const aborted = new AbortController();
+  aborted.abort();
+  const mistake = random.pick([null, { clusterId: other }, { signal: aborted.signal }]);
+  const client = await connect({
+    endpoints: cluster.endpoints,
+    ...cluster.login,
+    clusterId,
+    ...mistake,
+  }).catch((error: RaftKvError) => {
+    if (mistake === null && error.code === "WRONG_CLUSTER") throw error;
+  });
+  if (client === undefined) return;
+  if (mistake !== null) throw new Error(`a client connects despite its ${Object.keys(mistake).join()}`);
+  await client[Symbol.asyncDispose]();
+  const code = await client.get(NAME).catch((error: RaftKvError) => error.code);
+  if (code !== "CLOSED") throw new Error("a client works after its disposal");
+}
 
 async function count(run: Run, client: Client, timeoutMs?: number): Promise<{ readonly value: number }> {
   const { results, revision } = await client
@@ -79,8 +107,18 @@ async function count(run: Run, client: Client, timeoutMs?: number): Promise<{ re
 function follow({ cluster, pauseMs }: Stage, run: Run, client: Client, random: Random): void {
   // A slow reader with a tiny queue makes the watch pause and register again.
   const isSlow = random.chance(0.4);
-  const watch = client.watch({ prefix: "keeper/count/" }, isSlow ? { maxQueuedBytes: 1_000 } : {});
-  const follower: Follower = { watch, count: null };
+  const turn = (isOut: boolean) => (): void => {
+    if (follower.isOut === isOut)
+      cluster.world.fail(new Error(`a watch reports twice that an outage ${isOut ? "begins" : "ends"}`));
+    follower.isOut = isOut;
+  };
+  const options = {
+    onDisconnected: turn(true),
+    onConnected: turn(false),
+    ...(isSlow && { maxQueuedBytes: 1_000 }),
+  };
+  const watch = client.watch({ prefix: "keeper/count/" }, options);
+  const follower: Follower = { watch, count: null, isOut: false };
   run.followers.push(follower);
   const read = async (): Promise<void> => {
     const started = await watch.started;
@@ -111,7 +149,15 @@ function follow({ cluster, pauseMs }: Stage, run: Run, client: Client, random: R
 async function hold({ load }: Stage, client: Client, other: Client, random: Random): Promise<void> {
   const ttlMs = random.between(...TTL_MS);
   await load.ask(NAME, load.newProcess(), { op: "read", key: NAME }, async () => {
-    const lease = await client.lease({ ttlSeconds: ttlMs / 1000, marginPercent: random.pick([1, 10, 50]) });
+    let losses = 0;
+    const onLost = (): void => void (losses += 1);
+    const lease = await client.lease({
+      ttlSeconds: ttlMs / 1000,
+      marginPercent: random.pick([1, 10, 50]),
+      onLost,
+    });
+    const key = `${NAME}/lease/${lease.id}`;
+    const attached = other.put(key, "", { lease: lease.id }).catch(() => null);
     const [grantedMs, stopMs] = [load.nowMs(), load.nowMs() + random.below(3 * ttlMs)];
     let promisedMs = grantedMs + lease.remainingMs;
     while (load.nowMs() < stopMs && !lease.signal.aborted) {
@@ -121,6 +167,8 @@ async function hold({ load }: Stage, client: Client, other: Client, random: Rand
         throw new Error(`lease ${lease.id} has run out and is not reported lost`);
     }
     const wasKept = !lease.signal.aborted && stopMs > grantedMs + ttlMs;
+    if (losses !== Number(lease.signal.aborted))
+      throw new Error(`lease ${lease.id} is reported lost ${losses} times`);
     lease.stop();
     const sureMs = promisedMs - DRIFT_RATIO * ttlMs;
     await pause(sureMs - load.nowMs() - random.magnitude(1, 100));
@@ -128,6 +176,16 @@ async function hold({ load }: Stage, client: Client, other: Client, random: Rand
       if (error.code === "LEASE_NOT_FOUND" && load.nowMs() < sureMs)
         throw new Error(`lease ${lease.id} is gone ${promisedMs - load.nowMs()} ms before the promised time`);
     });
+    const left =
+      (await attached) &&
+      (await other.timeToLive(key).then(
+        (one) => one ?? { remainingMs: 0 },
+        () => null,
+      ));
+    if (left !== null && load.nowMs() + (left.remainingMs ?? -Infinity) < sureMs)
+      throw new Error(
+        `${key} has ${left.remainingMs} ms left, but ${promisedMs - load.nowMs()} ms are promised`,
+      );
     if (!wasKept) throw new NothingDone("the lease was not kept beyond its TTL");
     return {};
   });

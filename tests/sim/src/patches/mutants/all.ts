@@ -1,6 +1,7 @@
 // Deliberate bugs that random seeds must find. `file` is a path below `packages`.
 import type { Mutant } from "@raftkv/kit";
 import { AUTO_MUTANTS } from "./auto.js";
+import { CALL_MUTANTS } from "./calls.js";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { QUEUE_MUTANTS } from "./queue.js";
@@ -12,6 +13,7 @@ import { USER_MUTANTS } from "./users.js";
 export const MUTANTS: readonly Mutant[] = [
   ...FORWARDING_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...CALL_MUTANTS,
   ...QUEUE_MUTANTS,
   ...READ_MUTANTS,
   ...STATE_MUTANTS,

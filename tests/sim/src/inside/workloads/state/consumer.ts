@@ -1,9 +1,10 @@
 import { RaftKvError } from "@raftkv/client";
-import type { Client, RecordHandler } from "@raftkv/client";
+import type { Client, RecordHandler, Stream } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { recordsOf } from "@raftkv/kit/model";
 import type { ModelStream } from "@raftkv/kit/model";
 import { pause } from "@raftkv/kit/sim";
+import { agrees, shown } from "../../ledger/agrees.js";
 import { Examiner, judgedAtOnce } from "../../ledger/examiner.js";
 import type { Ledger, Step } from "../../ledger/ledger.js";
 import type { Stage, Workload } from "../workload.js";
@@ -32,6 +33,7 @@ export const consumer: Workload = {
         return random.chance(0.5) ? input.trim(seq) : input.delete();
       });
     });
+    load.loop(random.fork(), pauseMs, () => readLag(ledger, examiner, input));
     for (let copies = random.pick([1, 2, 3, 3]); copies > 0; copies -= 1) {
       let client: Client | null = null;
       load.loop(random.fork(), 100, async () => {
@@ -98,6 +100,21 @@ async function consume({ random }: Stage, client: Client, signal: AbortSignal): 
       : (error as RaftKvError).code === "STREAM_NOT_FOUND";
     if (!isExpected) throw error;
   }
+}
+
+/** The lag takes several reads, so it is judged only if neither stream has changed meanwhile. */
+async function readLag(ledger: Ledger, examiner: Examiner, stream: Stream): Promise<void> {
+  const before = ledger.last;
+  const lag = await examiner.ask("read", () => stream.lag(POSITION));
+  const [input, done] = [inputAt(before), outputAt(before).at(-1)];
+  if (lag === undefined || input?.isDeleting !== false) return;
+  if (input !== inputAt(ledger.last) || done !== outputAt(ledger.last).at(-1)) return;
+  const records = recordsOf(input);
+  const next = records.findIndex(({ body }) => String(Buffer.from(body)) === done) + 1;
+  if (next === 0 || next < input.first) return;
+  const timeAt = (at: number): number => (records[at] ?? records.at(-1))?.timestampMs ?? 0;
+  const expected = { next, records: input.next - next, behindMs: timeAt(Infinity) - timeAt(next) };
+  if (!agrees(expected, lag)) throw new Error(`the lag is ${shown(lag)} instead of ${shown(expected)}`);
 }
 
 function inputAt({ streams }: Step): ModelStream | null {

@@ -8,7 +8,7 @@ import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { shown } from "../../ledger/agrees.js";
 import type { Step } from "../../ledger/ledger.js";
 import type { History } from "./history.js";
-import { PREFIX } from "./key-requests.js";
+import { PREFIX, TTL_SECONDS_MAX } from "./key-requests.js";
 
 /** After the faults, the leader's background work must be done within this time. */
 export const UPKEEP = { limitMs: 15_000, everyMs: 100 };
@@ -84,6 +84,38 @@ export function checkAges({ ledger, timed }: History): void {
         `the cluster counts ${countedMs} ms from entry ${earlier.index} to ${step.index}, but ${passedMs} ms have passed`,
       );
   }
+}
+
+/** A key's remaining time must agree with its due time in the model, and with the time that has passed since. */
+export function readTimeToLive(
+  { cluster, examiner, ledger, requests, timed }: History,
+  client: Client,
+): Promise<void> {
+  const [key, callMs] = [requests.key(), cluster.world.nowMs];
+  let answer: Awaited<ReturnType<Client["timeToLive"]>> = null;
+  const send = async (): Promise<unknown> => {
+    answer = await client.timeToLive(key);
+    // This entry shows the model whether the leader has changed before the answer.
+    await client.delete(`${PREFIX}missing`);
+    return answer;
+  };
+  return examiner.read({ timeToLive: key }, send, ({ atMs, command, elapsedMs, index, keys, term }) => {
+    const lease = keys.get(Buffer.from(key))?.lease;
+    if (lease === undefined) return null;
+    if (lease === 0) return { remainingMs: null };
+    // The workload `keeper` checks that a lease's remaining time is not too short.
+    let [least, most] = [0, ledger.model.leases.get(lease)?.ttlMs ?? TTL_SECONDS_MAX * 1000];
+    if (isDue(lease)) {
+      const { callMs: sinceMs = -Infinity, step } = timed.findLast((one) => one.step.index <= index) ?? {};
+      least =
+        lease - DUE - (step?.elapsedMs ?? 0) - (cluster.world.nowMs - sinceMs) * (1 + DRIFT) - ROUNDING_MS;
+      // Log time stands still until a new leader has caught up (F11).
+      const hasRun = command !== null && term === ledger.last.term;
+      most = lease - DUE - elapsedMs - (hasRun ? Math.max(0, callMs - atMs) * (1 - DRIFT) : 0) + ROUNDING_MS;
+    }
+    // The model has no single answer, so it gives the allowed one that is nearest to the cluster's.
+    return { remainingMs: Math.max(0, Math.min(most, Math.max(least, answer?.remainingMs ?? 0))) };
+  });
 }
 
 /** The leader must compact the history that is older than the limit in force, and no other. */

@@ -1,4 +1,4 @@
-import { del, increment, put } from "@raftkv/client";
+import { append, compare, del, increment, put } from "@raftkv/client";
 import type { Client, Lease, Txn } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { isDue } from "@raftkv/kit/model";
@@ -11,8 +11,9 @@ import type { Ledger, Step } from "../../ledger/ledger.js";
 import type { Stage, Workload } from "../workload.js";
 import { checkAges, checkCompactions, checkPromptExpiry } from "./expiry.js";
 import type { Timed } from "./expiry.js";
-import { KeyRequests } from "./key-requests.js";
+import { KeyRequests, STREAM, loggedPut } from "./key-requests.js";
 import { readKeys, watchKeys } from "./key-reads.js";
+import { transact, writeValue } from "./values.js";
 
 const NAME = "history";
 const LEASES_KEPT = 4;
@@ -84,12 +85,26 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
     "fill",
     "lease",
     "compact",
+    "touch",
+    "json",
+    "stm",
+    "rare",
   ]);
   const commit = (txn: Txn<string>): Promise<Step | null> =>
     examiner.write(txn.build().txn, () => txn.commit());
   const key = requests.key();
   let step: Step | null = null;
   if (kind === "lease") return changeLease(run, client, random);
+  if (kind === "json") return writeValue(run, client);
+  if (kind === "stm") return transact(run, client);
+  if (kind === "rare") return writeRarely(run, client, key);
+  if (kind === "touch") {
+    const fields = { ttlSeconds: requests.ttlSeconds() };
+    const send = async (): Promise<object> => ({
+      code: (await client.touch(key, fields)) ? "none" : "KEY_NOT_FOUND",
+    });
+    return examiner.write(loggedPut(key, null, fields), send, () => ({ code: "none" }));
+  }
   if (kind === "compact" && (keepMs > 0 || run.isAlone) && random.chance(0.3)) {
     const revision = requests.revision();
     run.compactions.add(revision);
@@ -101,7 +116,9 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
   }
   if (kind === "put") {
     const [value, fields] = [requests.value(), requests.putFields()];
-    step = await examiner.write(put(key, value, fields).op, () => client.put(key, value, fields));
+    step = await examiner.write({ ...loggedPut(key, value, fields), wantPrevious: fields.previous }, () =>
+      client.put(key, value, fields),
+    );
   } else if (kind === "increment") {
     const fields = requests.incrementFields();
     step = await examiner.write(increment(key, fields).op, () => client.increment(key, fields));
@@ -120,6 +137,53 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
   return step;
 }
 
+function writeRarely(
+  { examiner, isAlone, ledger, random }: History,
+  client: Client,
+  key: string,
+): Promise<unknown> {
+  const { catalog, revision, streams } = ledger.last;
+  const kind = random.pick(["increment", "stream", "catalog", "raise"]);
+  if (kind === "stream") {
+    // The stream makes the deletions that span it fail, so it does not stay for long.
+    if (streams.find(Buffer.from(STREAM)) !== null)
+      return examiner.ask("write", () => client.stream(STREAM).delete());
+    const chunks = ["a", "b"].map((body) => append(STREAM, [{ body }]));
+    return examiner.ask("write", () =>
+      client
+        .txn()
+        .then(...chunks)
+        .commit(),
+    );
+  }
+  if (kind === "catalog") {
+    const [expectedVersion, middle] = [catalog.version - random.below(2), Buffer.from(key)];
+    const routes = [
+      { routeId: 0, start: Buffer.alloc(0), end: middle, groupId: 1 },
+      { routeId: 0, start: middle, end: null, groupId: 1 },
+    ];
+    return examiner.write({ kind: "catalogChange", expectedVersion, routes }, () =>
+      client.changeCatalog(expectedVersion, routes),
+    );
+  }
+  // Raising the revision compacts the history, which other workloads may need.
+  if (kind === "raise" && isAlone) {
+    const to = Math.max(1, revision + random.between(-2, 3));
+    const send = async (): Promise<object> => (await client.raiseRevision(to), {});
+    return examiner.write({ kind: "revisionRaise", revision: to, compact: true }, send, () => ({}));
+  }
+  return examiner.write(
+    { compares: [compare(key).version.greaterThan(0)], then: [increment(key, 2).op], else: [] },
+    async () => ({ sum: await client.increment(key, { by: 2, onlyIfExists: true }) }),
+    (result) => ({
+      sum:
+        result.kind === "txn" && result.succeeded
+          ? { ...result.results[0], kind: undefined, revision: result.revision }
+          : null,
+    }),
+  );
+}
+
 /** Sets the cluster's limit at any member. The request may fail, because the check reads the limits from the log. */
 async function changeLimit({ cluster, keepMs, random }: History): Promise<void> {
   const keep = random.pick(["unset", "unset", "forever", keepMs, 3 * keepMs]);
@@ -135,8 +199,19 @@ async function changeLease(
 ): Promise<void> {
   if (leases.length > 0 && random.chance(0.4)) {
     const lease = random.pick(leases);
-    if (random.chance(0.5)) lease.stop();
-    else await examiner.write({ kind: "leaseRevoke", lease: lease.id }, () => client.revokeLease(lease.id));
+    const logged = { kind: "leaseRevoke", lease: lease.id };
+    if (random.chance(0.4)) lease.stop();
+    else if (random.chance(0.4)) await examiner.write(logged, () => client.revokeLease(lease.id));
+    else if (random.chance(0.5))
+      await examiner.write(
+        logged,
+        () => lease.revoke().then(() => ({})),
+        () => ({}),
+      );
+    else {
+      await lease[Symbol.asyncDispose]();
+      if (lease.remainingMs > 0) throw new Error(`lease ${lease.id} is kept after its disposal`);
+    }
     return;
   }
   const ttlMs = random.pick([300, 1_000, 2_000]);

@@ -1,23 +1,47 @@
 // The reads and watches of the workload `history`.
 import { RaftKvError, get } from "@raftkv/client";
 import { expiringKeysAt } from "@raftkv/client/internal";
-import type { Client, Operation } from "@raftkv/client";
+import type { Client, Operation, RangeResult } from "@raftkv/client";
 import type { OpResult } from "@raftkv/fsm";
-import { contains, isDue } from "@raftkv/kit/model";
-import type { ModelKeys } from "@raftkv/kit/model";
+import { ModelKeys, contains, isDue } from "@raftkv/kit/model";
 import type { TxnGet } from "@raftkv/protocol";
 import { NothingDone } from "@raftkv/jepsen-lite/run/load";
 import { agrees, shown } from "../../ledger/agrees.js";
-import { isRefusal } from "../../ledger/examiner.js";
+import { all, isRefusal } from "../../ledger/examiner.js";
 import type { Step } from "../../ledger/ledger.js";
+import { readTimeToLive } from "./expiry.js";
 import type { History } from "./history.js";
+import { readValues } from "./values.js";
 
 const LAST_WATCH_MS = 20_000;
 
 type Found = Extract<OpResult, { readonly kind: "get" }>;
 
 export function readKeys(run: History, client: Client): Promise<void> {
-  return run.random.pick([readSelection, readSelection, readSelection, readTxn, readLeases])(run, client);
+  if (run.random.chance(0.45)) return readSelection(run, client);
+  const reads = [
+    readTxn,
+    readTxn,
+    readLeases,
+    readLeases,
+    readTimeToLive,
+    readTimeToLive,
+    readValues,
+    readCatalog,
+  ];
+  return run.random.pick(reads)(run, client);
+}
+
+function readCatalog({ examiner }: History, client: Client): Promise<void> {
+  return examiner.read(
+    { catalog: true },
+    () => client.catalog(),
+    ({ catalog }) => ({ ...catalog, nextRouteId: undefined }),
+  );
+}
+
+function isChunk({ key }: { readonly key: Uint8Array }): boolean {
+  return key.includes(0);
 }
 
 /** Reads a key, a range or a count, at the current revision or at an old one (S8). */
@@ -25,9 +49,12 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
   const revision = random.chance(0.6) ? requests.revision() : 0;
   const isStale = random.chance(0.3);
   const options = { revision, consistency: isStale ? "serializable" : "linearizable" } as const;
+  const skipStreams = random.chance(0.3);
   const expected = ({ op }: Operation, view: (found: Found, revision: number) => unknown) => {
-    const answer = (keys: ModelKeys, at: number): unknown =>
-      view(ledger.model.read({ compares: [], then: [op], else: [] }, keys).results[0] as Found, at);
+    const answer = (keys: ModelKeys, at: number): unknown => {
+      const seen = skipStreams ? new ModelKeys(keys.all().filter((kv) => !isChunk(kv))) : keys;
+      return view(ledger.model.read({ compares: [], then: [op], else: [] }, seen).results[0] as Found, at);
+    };
     return (step: Step): unknown => {
       if (revision === 0) return answer(step.keys, step.revision);
       if (revision > step.revision) return { code: "FUTURE_REVISION" };
@@ -39,18 +66,20 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
   if (random.chance(0.3)) {
     const key = requests.key();
     const kv = expected(get(key), ({ entries }) => entries[0] ?? null);
-    return examiner.read({ key, ...options }, () => client.get(key, options), kv, since(isStale));
+    const send = async (): Promise<unknown> => {
+      const found = await client.get(key, options);
+      return random.chance(0.3) ? (found?.toJSON?.() ?? null) : found;
+    };
+    return examiner.read({ key, ...options }, send, kv, since(isStale));
   }
   const range = requests.range();
   // A node keeps a revision readable for a client that has read a range at it, even after a compaction.
   const from = since(isStale || (revision > 0 && revision < ledger.last.floor));
   if (revision > 0 && !isStale && random.chance(0.3)) {
-    const list = async (): Promise<Uint8Array[]> => {
-      const keys: Uint8Array[] = [];
-      for await (const { key } of expiringKeysAt(client, (get(range).op as TxnGet).range, { revision }))
-        keys.push(key);
-      return keys;
-    };
+    const list = async (): Promise<Uint8Array[]> =>
+      (await all(expiringKeysAt(client, (get(range).op as TxnGet).range, { revision }))).map(
+        ({ key }) => key,
+      );
     const expiring = expected(get(range), ({ entries }) =>
       entries
         .map(({ key }) => key)
@@ -58,19 +87,33 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
     );
     return examiner.read({ expiring: range, revision }, list, expiring, from);
   }
-  if (random.chance(0.2)) {
+  if (!skipStreams && random.chance(0.3)) {
     const count = expected(get(range, { countOnly: true }), (found) => found.count);
     return examiner.read({ count: range, ...options }, () => client.count(range, options), count, from);
   }
   const selection = requests.selection();
-  const all = { ...selection, ...options, pageSize: random.pick([0, 0, 5]) };
+  const asked = { ...selection, ...options, skipStreams, pageSize: random.pick([0, 0, 2, 5]) };
+  const joinPages = async (): Promise<unknown> => {
+    const pages = await all(client.rangePages(range, asked));
+    const isWrong = ({ entries, more, revision: at }: RangeResult, place: number): boolean =>
+      entries.length > (asked.pageSize || Infinity) ||
+      at !== pages[0]?.revision ||
+      (!more && place < pages.length - 1);
+    if (pages.some(isWrong)) throw new Error(`${shown(asked)} gives the pages ${shown(pages)}`);
+    return { ...pages.at(-1), entries: pages.flatMap(({ entries }) => entries) };
+  };
+  const iterate = async (): Promise<unknown> => ({ entries: await all(client.range(range, asked)) });
+  const read = random.pick([() => client.getRange(range, asked), joinPages, iterate]);
   const send = (): Promise<unknown> =>
-    client.getRange(range, all).catch((error: unknown) => {
+    read().catch((error: unknown) => {
       // A later page fails if its revision has been compacted meanwhile, or if it goes to a node that has restarted.
-      throw isRefusal(error) && all.pageSize > 0 ? new NothingDone() : error;
+      throw isRefusal(error) && (asked.pageSize > 0 || skipStreams) ? new NothingDone() : error;
     });
-  const page = expected(get(range, selection), ({ entries, more }, at) => ({ revision: at, entries, more }));
-  return examiner.read({ range, ...all }, send, page, from);
+  // A client that skips streams cannot know whether the rest of the range has anything else.
+  const page = expected(get(range, selection), ({ entries, more }, at) =>
+    read === iterate ? { entries } : { revision: at, entries, more: skipStreams ? undefined : more },
+  );
+  return examiner.read({ range, ...asked }, send, page, from);
 }
 
 function readTxn({ examiner, ledger, requests }: History, client: Client): Promise<void> {
@@ -127,6 +170,7 @@ export async function watchKeys(run: History, client: Client, forMs: number | nu
     previous: random.chance(0.5),
     noPut: omitted === "put",
     noDelete: omitted === "delete",
+    skipStreams: random.chance(0.5),
   };
   let at = 0;
   /** Returns the events of the next revision that the watch must report, without consuming them. */
@@ -141,7 +185,10 @@ export async function watchKeys(run: History, client: Client, forMs: number | nu
           kv,
           previous,
         }))
-        .filter(({ key, kind }) => kind !== omitted && contains(range, key));
+        .filter(
+          ({ key, kind }) =>
+            kind !== omitted && contains(range, key) && !(options.skipStreams && isChunk({ key })),
+        );
       if (events.length > 0) return events;
     }
     return null;

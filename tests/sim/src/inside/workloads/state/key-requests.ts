@@ -1,12 +1,29 @@
-import { compare, del, get, increment, put, txn } from "@raftkv/client";
+import { compare, del, get, increment, put, touch, txn } from "@raftkv/client";
 import type { Operation, PutFields, Range, Selection, Txn } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import type { Compare } from "@raftkv/protocol";
 
 export const PREFIX = "history/";
 export const TTL_SECONDS_MAX = 2;
+/** This stream's chunks lie between two groups of keys, where a read that skips streams has to step over them. */
+export const STREAM = `${PREFIX}a~stream`;
 const GROUPS = ["a", "b", "c"];
 const KEYS_OF_GROUP = 12;
+
+type Lifetime = Pick<PutFields, "keepTtl" | "lease" | "ttlSeconds">;
+
+/** Describes a put as the log must have it. The client's own builder would hide an option that the client drops. */
+export function loggedPut(key: string, value: string | null, { keepTtl, lease = 0, ttlSeconds }: Lifetime) {
+  const extra = { ttlMs: (ttlSeconds ?? 0) * 1000, keepValue: value === null, keepLease: keepTtl === true };
+  const isPlain = ttlSeconds === undefined && keepTtl !== true;
+  return {
+    kind: "put",
+    key: Buffer.from(key),
+    value: Buffer.from(value ?? ""),
+    lease,
+    ...(!isPlain && { extra }),
+  };
+}
 
 /** Draws random requests on a few keys. */
 export class KeyRequests {
@@ -45,10 +62,14 @@ export class KeyRequests {
 
   /** Most values are numbers, so that most increments succeed. */
   value(): string {
-    this.#values += 1;
     return this.#random.chance(0.9)
-      ? String(this.#values)
-      : `${this.#values}.`.repeat(this.#random.below(40));
+      ? String(this.number())
+      : `${this.number()}.`.repeat(this.#random.below(40));
+  }
+
+  /** Returns a number that no other request has. */
+  number(): number {
+    return (this.#values += 1);
   }
 
   ttlSeconds(): number {
@@ -61,12 +82,14 @@ export class KeyRequests {
   }
 
   putFields(): PutFields {
+    return { previous: this.#random.chance(0.5), ...this.lifetime() };
+  }
+
+  lifetime(): Lifetime {
     const random = this.#random;
-    const previous = random.chance(0.5);
-    if (random.chance(0.3)) return { previous, ttlSeconds: this.ttlSeconds() };
-    return this.leases.length > 0 && random.chance(0.3)
-      ? { previous, lease: random.pick(this.leases) }
-      : { previous };
+    if (random.chance(0.3)) return { ttlSeconds: this.ttlSeconds() };
+    if (random.chance(0.15)) return { keepTtl: true };
+    return this.leases.length > 0 && random.chance(0.3) ? { lease: random.pick(this.leases) } : {};
   }
 
   incrementFields(): { by: number; ttlSeconds?: number } {
@@ -103,6 +126,7 @@ export class KeyRequests {
       if (kind === "delete") return del(keys(deleted), { previous: random.chance(0.4) });
       const key = kind === "put" || kind === "increment" ? free.pop() : undefined;
       if (key === undefined) return get(keys(), { ...this.selection(), countOnly: random.chance(0.15) });
+      if (random.chance(0.05)) return touch(key, { ttlSeconds: this.ttlSeconds() });
       return kind === "put"
         ? put(key, this.value(), this.putFields())
         : increment(key, this.incrementFields());

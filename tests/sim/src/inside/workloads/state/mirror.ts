@@ -1,16 +1,24 @@
 import { append, del, put } from "@raftkv/client";
-import type { Client, Mirror } from "@raftkv/client";
+import type { Client, Mirror, RaftKvError } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { Examiner, judgedAtOnce } from "../../ledger/examiner.js";
 import type { Ledger } from "../../ledger/ledger.js";
 import type { Stage, Workload } from "../workload.js";
+import { SCHEMA, isValid } from "./values.js";
 
 const NAME = "mirror";
 const PREFIX = "mirror/";
 const KEYS = ["a", "b", "c", "d", "e", "f"].map((name) => PREFIX + name);
 const MIRRORS = 3;
 
-const RUNS = new WeakMap<Ledger, Mirror[]>();
+/** The size of all keys with their values. A mirror with this limit must never find them too large. */
+const BYTES_MAX = KEYS.join("").length + KEYS.length;
+
+type Copy = Mirror<number | string>;
+
+const RUNS = new WeakMap<Ledger, Copy[]>();
+/** These mirrors have the schema, so they lack the values that it rejects. */
+const CHECKED = new WeakSet<Copy>();
 
 /** Compares every state of several mirrors with the model, while writers change the keys and compact the history. */
 export const mirror: Workload = {
@@ -21,7 +29,7 @@ export const mirror: Workload = {
   async start(stage) {
     const { isAlone, ledger, load, pauseMs, random } = stage;
     const examiner = new Examiner(NAME, stage);
-    const mirrors: Mirror[] = [];
+    const mirrors: Copy[] = [];
     RUNS.set(ledger, mirrors);
     const writer = await load.client();
     load.loop(random.fork(), pauseMs / 2, async () => {
@@ -33,11 +41,13 @@ export const mirror: Workload = {
       const client = await load.client();
       load.loop(random.fork(), 4 * pauseMs, async () => {
         const copy = mirrors[count];
-        if (copy === undefined || random.chance(0.05)) {
+        if (copy === undefined || random.chance(0.1)) {
           const opened = await examiner.ask("read", () => open(stage, client));
           if (opened === undefined || opened instanceof Error) return;
-          copy?.close();
           mirrors[count] = opened;
+          if (random.chance(0.5)) copy?.close();
+          else await copy?.[Symbol.asyncDispose]();
+          if (copy?.connected === true) throw new Error("a closed mirror is connected");
         } else await examiner.ask("read", () => reach(copy, ledger, examiner.known.revision));
       });
     }
@@ -67,28 +77,42 @@ function write(client: Client, random: Random): Promise<unknown> {
     .commit();
 }
 
-async function open({ cluster, ledger }: Stage, client: Client): Promise<Mirror> {
-  const copy: Mirror = await client.mirror(
-    { prefix: PREFIX },
-    {
-      onChange(changes, revision) {
-        try {
-          for (const { key, previous, value } of changes) {
-            if (previous !== sum.get(key) || previous === value)
-              throw new Error(`a mirror reports a wrong change of ${key}`);
-            if (value === undefined) sum.delete(key);
-            else sum.set(key, value);
+async function open({ cluster, ledger, random }: Stage, client: Client): Promise<Copy> {
+  const isChecked = random.chance(0.5);
+  const copy: Copy = await client
+    .mirror<number | string>(
+      { prefix: PREFIX },
+      {
+        ...(isChecked && { schema: SCHEMA }),
+        maxBytes: BYTES_MAX,
+        onInvalid(key) {
+          const wasInvalid = ledger.steps.some(
+            ({ keys }) => keys.get(Buffer.from(key))?.value.toString() === "3",
+          );
+          if (!isChecked || !wasInvalid) cluster.world.fail(new Error(`a mirror finds ${key} invalid`));
+        },
+        onChange(changes, revision) {
+          try {
+            for (const { key, previous, value } of changes) {
+              if (previous !== sum.get(key) || previous === value)
+                throw new Error(`a mirror reports a wrong change of ${key}`);
+              if (value === undefined) sum.delete(key);
+              else sum.set(key, value);
+            }
+            check(copy, ledger, sum, revision);
+            check(copy, ledger);
+          } catch (error) {
+            cluster.world.fail(error);
           }
-          check(sum, revision, ledger);
-          check(copy, copy.revision, ledger);
-        } catch (error) {
-          cluster.world.fail(error);
-        }
+        },
       },
-    },
-  );
+    )
+    .catch((error: RaftKvError) => {
+      throw error.code === "TOO_LARGE" ? new Error(error.message) : error;
+    });
+  if (isChecked) CHECKED.add(copy);
   const sum = new Map(copy);
-  check(copy, copy.revision, ledger);
+  check(copy, ledger);
   copy.signal.addEventListener("abort", () => {
     const { code, message } = copy.signal.reason as { code: string; message: string };
     if (code !== "CLOSED") cluster.world.fail(new Error(`a mirror has failed: ${message}`));
@@ -96,19 +120,27 @@ async function open({ cluster, ledger }: Stage, client: Client): Promise<Mirror>
   return copy;
 }
 
-async function reach(copy: Mirror, ledger: Ledger, revision: number, timeoutMs?: number): Promise<void> {
+async function reach(copy: Copy, ledger: Ledger, revision: number, timeoutMs?: number): Promise<void> {
   await copy.reach(revision, timeoutMs === undefined ? {} : { timeoutMs }).catch((error: Error) => {
     // The examiner would excuse this code, although the cluster has reached the revision.
     throw "code" in error && error.code === "FUTURE_REVISION" ? new Error(error.message) : error;
   });
   if (copy.revision < revision) throw new Error(`a mirror is at ${copy.revision} after reaching ${revision}`);
-  check(copy, copy.revision, ledger);
+  check(copy, ledger);
 }
 
-function check(contents: Iterable<[string, string]>, revision: number, { steps }: Ledger): void {
+function check(copy: Copy, { steps }: Ledger, contents = new Map(copy), revision = copy.revision): void {
+  const own = new Map(copy);
+  if (
+    copy.size !== own.size ||
+    KEYS.some((key) => copy.get(key) !== own.get(key) || copy.has(key) !== own.has(key))
+  )
+    throw new Error(`a mirror's size and keys disagree with its entries, ${[...own].join(" ")}`);
   const keys = steps.findLast((step) => step.revision <= revision)?.keys.all() ?? [];
   const model = keys.map(({ key, value }) => [key, value].map((bytes) => Buffer.from(bytes).toString()));
-  const expected = model.filter(([key = ""]) => KEYS.includes(key)).join(" ");
+  const expected = model
+    .filter(([key = "", value = ""]) => KEYS.includes(key) && (!CHECKED.has(copy) || isValid(value)))
+    .join(" ");
   const actual = [...contents].map(String).sort().join(" ");
   if (actual !== expected)
     throw new Error(`a mirror has "${actual}" at revision ${revision}, but the model has "${expected}"`);

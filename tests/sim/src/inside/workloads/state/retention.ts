@@ -1,5 +1,5 @@
 import { append, del, get, put } from "@raftkv/client";
-import type { Client, StreamCreateOptions } from "@raftkv/client";
+import type { Client, NewRecord, StreamCreateOptions } from "@raftkv/client";
 import type { CommandResult } from "@raftkv/fsm";
 import { until } from "@raftkv/kit";
 import type { Random } from "@raftkv/kit";
@@ -10,7 +10,7 @@ import { shown } from "../../ledger/agrees.js";
 import { Examiner, judgedAtOnce } from "../../ledger/examiner.js";
 import type { Stage, Workload } from "../workload.js";
 import { UPKEEP, disksMove } from "./expiry.js";
-import { readStream } from "./stream-reads.js";
+import { headersOf, readStream } from "./stream-reads.js";
 
 const NAME = "retention";
 const NAMES = ["a", "a/b", "b", "c"].map((name) => `${NAME}/${name}`);
@@ -108,7 +108,9 @@ function write(run: Retention, client: Client, name: string): Promise<unknown> {
   }
   // An ordinary key and a stream exclude each other from the stream's range (F8).
   const key = `${name}\0${random.pick(["key", String(next).padStart(16, "0")])}`;
-  if (draw < 96) return examiner.write(put(key, "").op, () => client.put(key, ""));
+  const anyKey = random.chance(0.5);
+  const logged = { ...put(key, "").op, ...(anyKey && { extra: { anyKey } }) };
+  if (draw < 97) return examiner.write(logged, () => client.put(key, "", { anyKey }));
   const keys = random.chance(0.3) ? key : { prefix: `${name}\0` };
   return examiner.write(del(keys).op, () => client.delete(keys));
 }
@@ -127,10 +129,17 @@ function drawSettings(random: Random): StreamCreateOptions {
 }
 
 /** Appends alone, or in a transaction that appends twice and may read a range. */
-function appendTo(run: Retention, client: Client, name: string): Promise<unknown> {
+async function appendTo(run: Retention, client: Client, name: string): Promise<unknown> {
   const { examiner, ledger, names, random } = run;
-  const records = (): { body: string }[] =>
-    Array.from({ length: random.between(1, 3) }, () => ({ body: `r${(run.records += 1)}` }));
+  const lastMs = ledger.last.streams.find(Buffer.from(name))?.chunks.at(-1)?.timestampMs;
+  const time =
+    lastMs !== undefined && random.chance(0.2) ? { timestampMs: lastMs + random.between(-1, 1) } : null;
+  const records = (): NewRecord[] =>
+    Array.from({ length: random.between(1, 3) }, () => `r${(run.records += 1)}`).map((body) => ({
+      body,
+      headers: headersOf(body),
+      ...time,
+    }));
   const conditions = {
     ...(random.chance(0.15) ? { matchSeq: ledger.last.streams.find(Buffer.from(name))?.next ?? 0 } : {}),
     ...(random.chance(0.2) ? { fence: random.pick(FENCES) } : {}),
@@ -139,8 +148,12 @@ function appendTo(run: Retention, client: Client, name: string): Promise<unknown
   const operations = [append(name, own, conditions), append(random.pick(names), records())];
   // The leader adds the timestamp.
   const logged = operations.map(({ op }) => ({ ...op, timestampMs: undefined }));
-  if (random.chance(0.7))
-    return examiner.write(logged[0] as object, () => client.stream(name).append(own, conditions));
+  if (random.chance(0.7)) {
+    const step = await examiner.write(logged[0] as object, () => client.stream(name).append(own, conditions));
+    if (step?.command?.kind === "append" && (step.command.timestampMs ?? 0) > (time?.timestampMs ?? Infinity))
+      throw new Error(`entry ${step.index} has a later time than ${shown(time)}`);
+    return step;
+  }
   const gets = random.chance(0.5) ? [get({ prefix: name }, { limit: 2, order: "descending" })] : [];
   const txn = client.txn().then(...operations, ...gets);
   return examiner.write({ then: [...logged, ...gets.map(({ op }) => op)] }, () => txn.commit());

@@ -1,10 +1,12 @@
 // The reads of the workload `retention` (C11).
-import { RaftKvError } from "@raftkv/client";
-import type { Client, StreamReadOptions, StreamRecord } from "@raftkv/client";
+import { RaftKvError, recordsOfKey, streamOfKey } from "@raftkv/client";
+import type { Client, RecordHeaders, StreamReadOptions, StreamRecord } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import { infoOf, recordsOf } from "@raftkv/kit/model";
 import type { ModelRecord, ModelStream } from "@raftkv/kit/model";
+import { NothingDone } from "@raftkv/jepsen-lite/run/load";
 import { agrees, shown } from "../../ledger/agrees.js";
+import { all } from "../../ledger/examiner.js";
 import type { Step } from "../../ledger/ledger.js";
 import type { Retention } from "./retention.js";
 
@@ -12,7 +14,17 @@ export function readStream(run: Retention, client: Client): Promise<void> {
   const { examiner, names, random } = run;
   const name = random.pick(names);
   if (random.chance(0.7)) return readRecords(run, client, name);
-  if (random.chance(0.6))
+  if (random.chance(0.2)) return readChunks(run, client, name);
+  if (random.chance(0.2))
+    return examiner.read(
+      { tail: name },
+      () => client.stream(name).tail(),
+      (step) => {
+        const { chunks = [], next = 0 } = streamAt(step, name) ?? {};
+        return { next, timestampMs: chunks.at(-1)?.timestampMs ?? 0 };
+      },
+    );
+  if (random.chance(0.4))
     return examiner.read(
       { info: name },
       () => client.stream(name).info(),
@@ -22,14 +34,45 @@ export function readStream(run: Retention, client: Client): Promise<void> {
       },
     );
   const prefix = name.slice(0, random.pick([-1, name.length]));
-  const list = async (): Promise<unknown[]> => {
-    const infos = [];
-    for await (const info of client.streams({ prefix })) infos.push(info);
+  const options = {
+    limit: random.pick([1, 2, 9]),
+    pageSize: random.pick([0, 1]),
+    ...(random.chance(0.5) && { after: random.pick(names) }),
+  };
+  const listAt = ({ streams }: Step): object[] =>
+    streams.all().filter((info) => {
+      const text = Buffer.from(info.name).toString();
+      return text.startsWith(prefix) && text > (options.after ?? "");
+    });
+  const { index } = examiner.known;
+  const list = async (): Promise<unknown> => {
+    const infos = await all(client.streams({ prefix }, options));
+    // Pages are read one by one, so together they need not show one moment.
+    const lists =
+      options.pageSize === 0 ? [] : run.ledger.steps.slice(index).map((step) => shown(listAt(step)));
+    if (new Set(lists).size > 1) throw new NothingDone();
     return infos;
   };
-  return examiner.read({ streams: prefix }, list, ({ streams }) =>
-    streams.all().filter((info) => Buffer.from(info.name).toString().startsWith(prefix)),
-  );
+  return examiner.read({ prefix, ...options }, list, (step) => listAt(step).slice(0, options.limit));
+}
+
+export function headersOf(body: string): RecordHeaders {
+  return body.endsWith("0") ? { of: body } : {};
+}
+
+/** Decodes a stream's records from its keys, as a program does that finds them in a range or a watch. */
+function readChunks({ examiner }: Retention, client: Client, name: string): Promise<void> {
+  const send = async (): Promise<unknown> => {
+    const { entries } = await client.getRange({ prefix: `${name}\0` });
+    const chunks = entries.filter(
+      ({ key, value }) => value.length > 0 && agrees(Buffer.from(name), streamOfKey(key)),
+    );
+    return chunks.flatMap(({ key, value }) => recordsOfKey({ key, value })?.map((record) => record.toJSON()));
+  };
+  return examiner.read({ chunks: name }, send, ({ streams }) => {
+    const stream = streams.find(Buffer.from(name));
+    return stream === null ? [] : recordsOf({ ...stream, chunks: stream.chunks.slice(stream.swept) });
+  });
 }
 
 function streamAt({ streams }: Step, name: string): ModelStream | null {
@@ -50,13 +93,17 @@ async function readRecords(
     const timer =
       options.follow === true ? setTimeout(() => reading.close(), random.magnitude(50, 2_000)) : undefined;
     try {
-      for await (const record of reading) records.push(record);
+      if (random.chance(0.5)) for await (const record of reading) records.push(record);
+      else for await (const batch of reading.batches()) records.push(...batch);
     } finally {
       clearTimeout(timer);
     }
     return records;
   });
   if (answer === undefined) return;
+  for (const record of records)
+    if (shown(record.headers) !== shown(headersOf(record.text())))
+      throw new Error(`record ${record.text()} has the headers ${shown(record.headers)}`);
   const states = [...new Set(ledger.steps.slice(index).map((step) => streamAt(step, name)))];
   const code = answer instanceof RaftKvError ? answer.code : null;
   // The answer is exact if the stream has not changed. Otherwise a read may combine several of its states.
@@ -79,12 +126,13 @@ function drawOptions(random: Random, stream: ModelStream | null): StreamReadOpti
     timestampMs: (chunks.at(-1 - random.below(4))?.timestampMs ?? 1) + random.between(-1, 1),
   });
   const from = random.pick([null, "first", seq(), seq(), time(), { last: random.below(6) }] as const);
-  const how = random.pick([{ follow: true }, { order: "descending" }, {}, {}] as const);
+  const how = random.pick([{ follow: true }, { order: "descending" }, { order: "ascending" }, {}] as const);
   return {
     ...how,
     ...(from === null ? {} : { from }),
     ...(random.chance(0.25) ? { end: random.pick([seq(), time()]) } : {}),
     ...(random.chance(0.25) ? { limit: random.between(1, 5) } : {}),
+    ...(random.chance(0.2) ? { maxBytes: random.between(1, 12) } : {}),
     skipTrimmed: random.chance(0.4),
   };
 }
@@ -92,7 +140,7 @@ function drawOptions(random: Random, stream: ModelStream | null): StreamReadOpti
 /** Returns what a read gives if the stream does not change: the records, or the error. */
 function selected(stream: ModelStream | null, options: StreamReadOptions): ModelRecord[] | object {
   if (stream === null) return { code: "STREAM_NOT_FOUND" };
-  const { end, from, limit, order, skipTrimmed } = options;
+  const { end, from, limit, maxBytes = Infinity, order, skipTrimmed } = options;
   const sign = order === "descending" ? -1 : 1;
   /** Returns how far a record lies beyond a place, in the direction of the read. */
   const beyond = (record: ModelRecord, place: NonNullable<typeof end>): number =>
@@ -108,13 +156,17 @@ function selected(stream: ModelStream | null, options: StreamReadOptions): Model
     records = records.filter((record) => beyond(record, from) >= 0);
   }
   if (sign < 0) records.reverse();
-  return records.filter((record) => end === undefined || beyond(record, end) < 0).slice(0, limit);
+  let bytes = 0;
+  return records
+    .filter((record) => end === undefined || beyond(record, end) < 0)
+    .filter(({ body }, at) => (bytes += body.length) <= maxBytes || at === 0)
+    .slice(0, limit);
 }
 
 /** The records must all come from one stream, in order, and may skip only trimmed records, and only if asked to. */
 function isPossible(
   states: readonly (ModelStream | null)[],
-  { end, follow, from, limit, order, skipTrimmed }: StreamReadOptions,
+  { end, follow, from, limit, maxBytes, order, skipTrimmed }: StreamReadOptions,
   records: readonly StreamRecord[],
   code: string | null,
 ): boolean {
@@ -138,7 +190,8 @@ function isPossible(
       wanted = seq + 1;
     }
     if (code === "STREAM_TRIMMED") return skipTrimmed !== true && (wanted ?? 0) < newest.first;
-    const mayEndEarly = code !== null || follow === true || end !== undefined || records.length === limit;
+    const mayEndEarly =
+      code !== null || follow === true || (end ?? maxBytes) !== undefined || records.length === limit;
     return mayEndEarly || wanted === null || Math.max(wanted, newest.first) >= oldest.next;
   });
 }

@@ -6,7 +6,7 @@ export const PREFIX = "users/";
 export const SLOTS = 4;
 export const USERS = ["ann", "bob", "cy"];
 const ROLES = ["r0", "r1", "r2"];
-const ACCESSES: readonly Access[] = ["read", "write", "readwrite", "readwrite"];
+const ACCESSES: readonly Access[] = ["read", "write", "append", "readwrite", "readwrite"];
 
 /**
  * A key or a range, and the cells that it covers. Cell 2n is the key `users/n`, and cell 2n + 1 holds all keys between
@@ -48,6 +48,7 @@ export interface State {
 export interface Need {
   readonly read?: readonly number[];
   readonly write?: readonly number[];
+  readonly append?: readonly number[];
   readonly root?: boolean;
 }
 
@@ -63,7 +64,11 @@ export function canLogIn({ users }: State, { password, user }: Account): boolean
   return known !== undefined && (password === null || password === known.password);
 }
 
-export function allows(state: State, account: Account, { read = [], root, write = [] }: Need): boolean {
+export function allows(
+  state: State,
+  account: Account,
+  { append = [], read = [], root, write = [] }: Need,
+): boolean {
   if (!state.enabled) return true;
   if (!canLogIn(state, account)) return false;
   const roles = [...(state.users.get(account.user ?? "")?.roles ?? [])];
@@ -71,7 +76,8 @@ export function allows(state: State, account: Account, { read = [], root, write 
   const grants = roles.flatMap((role) => [...(state.roles.get(role)?.values() ?? [])]);
   const has = (wanted: Access) => (cell: number) =>
     grants.some(({ access, span }) => access.includes(wanted) && span.cells.includes(cell));
-  return root !== true && read.every(has("read")) && write.every(has("write"));
+  const mayAppend = (cell: number): boolean => has("append")(cell) || has("write")(cell);
+  return root !== true && read.every(has("read")) && write.every(has("write")) && append.every(mayAppend);
 }
 
 export interface Change {
@@ -254,7 +260,9 @@ export function described({ authRevision, enabled, roles, users }: State): strin
 
 /** Asks the cluster for its users and roles. */
 export async function listed(auth: Auth): Promise<string[]> {
-  const [status, users, roles] = await Promise.all([auth.status(), auth.users(), auth.roles()]);
+  const [status, users, all] = await Promise.all([auth.status(), auth.users(), auth.roles()]);
+  // The second role is asked for by its name.
+  const roles = await Promise.all(all.map(async (role, at) => (at === 1 ? auth.role(role.name) : role)));
   const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString();
   return [
     `${status.enabled} ${status.authRevision}`,

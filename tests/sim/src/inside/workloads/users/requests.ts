@@ -80,7 +80,7 @@ function drawAppend(random: Random): Part {
   const { cells, key } = drawInnerKey(random, "stream");
   return {
     what: `append to ${key}`,
-    need: { write: cells },
+    need: { append: cells },
     operation: () => append(key, [{ body: "" }]),
     send: (client) => client.stream(key).append([{ body: "" }]),
   };
@@ -101,6 +101,7 @@ function drawTxn(random: Random): Part {
     need: {
       read: [...compared.flatMap(({ cells }) => cells), ...parts.flatMap(({ need }) => need.read ?? [])],
       write: parts.flatMap(({ need }) => need.write ?? []),
+      append: parts.flatMap(({ need }) => need.append ?? []),
     },
     operation: (value) => build(txn(), value),
     async send(client, { saw, value }) {
@@ -120,6 +121,7 @@ const DRAWS = [
   drawDelete,
   drawIncrement,
   drawAppend,
+  drawAppend,
   drawTxn,
   drawTxn,
 ];
@@ -133,11 +135,14 @@ export function drawWrite(client: Client, random: Random): Request {
 }
 
 export function drawRequest(client: Client, random: Random): Request {
-  if (random.chance(0.75)) return requestOf(client, drawPart(random));
+  if (random.chance(0.7)) return requestOf(client, drawPart(random));
   if (random.chance(0.3)) return { ...requestOf(client, drawGet(random, "serializable")), stale: "verdict" };
   const { cells, key } = drawInnerKey(random, "stream");
   return random.pick<Request>([
     { what: `info of ${key}`, need: { read: cells }, send: () => client.stream(key).info() },
+    { what: `clear the fence of ${key}`, need: { write: cells }, send: () => client.stream(key).fence(null) },
+    { what: `touch ${key}`, need: { write: cells }, send: () => client.touch(key, { ttlSeconds: 1 }) },
+    { what: `time to live of ${key}`, need: { read: cells }, send: () => client.timeToLive(key) },
     { what: "list streams", need: {}, send: (probe) => listStreams(client, probe) },
     { what: "list leases", need: {}, send: () => client.leases() },
     { what: "list users", need: { root: true }, send: () => client.auth.users() },

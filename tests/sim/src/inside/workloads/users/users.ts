@@ -44,7 +44,11 @@ export const users: Workload = {
     const { cluster, load, pauseMs, random } = stage;
     const oracle = new Oracle((text) => cluster.world.tell(NAME, text));
     const { auth } = await load.client(PATIENT);
-    for (const change of [addUser(ROOT.user, ROOT.password), grant(ROOT.user, "root"), turn(true)])
+    for (const change of [
+      addUser(ROOT.user, ROOT.password),
+      grant(ROOT.user, "root"),
+      ...[true, false, true].map(turn),
+    ])
       await oracle.change(auth, change);
     for (const change of drawFirstChanges(random)) await oracle.change(auth, change);
     const scene = { ...stage, oracle, root: await load.client() };
@@ -73,6 +77,8 @@ export const users: Workload = {
 
 async function compareListing(oracle: Oracle, auth: Client["auth"]): Promise<void> {
   const [found, expected] = [(await listed(auth)).join("; "), described(oracle.state).join("; ")];
+  const user = await auth.whoami();
+  if (user !== ROOT.user) throw new Error(`root is told that it is ${user}`);
   if (found !== expected) throw new Error(`the cluster lists "${found}" instead of "${expected}"`);
 }
 

@@ -1,0 +1,60 @@
+// An operator lets the jobs of a new queue die, and then retries, removes and purges them. Nobody else uses that queue,
+// so every answer is known in advance (C15).
+import type { Client, RaftKvError } from "@raftkv/client";
+import { pause } from "@raftkv/kit/sim";
+import { NothingDone } from "@raftkv/jepsen-lite/run/load";
+import { Examiner, all } from "../ledger/examiner.js";
+import { SCHEMA } from "./state/values.js";
+import type { Stage } from "./workload.js";
+
+const NAME = "dead-jobs";
+const IDS = ["a", "b", "c", "d"];
+const HOUR_MS = 3_600_000;
+
+export async function startDeadJobs(stage: Stage): Promise<void> {
+  const { load, pauseMs, random } = stage;
+  const [examiner, client] = [new Examiner(NAME, stage), await load.client()];
+  let count = 0;
+  load.loop(random, 4 * pauseMs, async () => {
+    await examiner.ask("write", () => tidy(stage, client, `${NAME}-${(count += 1)}`));
+  });
+}
+
+async function tidy({ load, random }: Stage, client: Client, name: string): Promise<void> {
+  const queue = client.queue(name, { schema: SCHEMA });
+  const demand = (what: string, actual: unknown, expected: unknown): void => {
+    if (String(actual) !== String(expected))
+      throw new Error(`${what} of queue ${name} gives ${String(actual)} instead of ${String(expected)}`);
+  };
+  const isListed = async (): Promise<boolean> => (await all(client.queues())).includes(name);
+  demand("an invalid job", await queue.add(3).catch(({ code }: RaftKvError) => code), "INVALID_VALUE");
+  await queue.add(0, { id: "later", delayMs: HOUR_MS });
+  await Promise.all(IDS.map((id) => queue.add(1, { id, attempts: 1 })));
+  const worker = queue.work(() => Promise.reject(new Error("the job fails")), {
+    ttlSeconds: 1,
+    onError() {},
+  });
+  try {
+    while ((await queue.counts()).dead < IDS.length) {
+      if (load.isEnding) throw new NothingDone();
+      await pause(200);
+    }
+  } finally {
+    await (random.chance(0.5) ? worker.close() : worker[Symbol.asyncDispose]());
+  }
+  const [retried = "", removed = ""] = random.shuffled(IDS);
+  demand(
+    "retry",
+    [await queue.retry(retried), await queue.retry(retried), await queue.retry("later")],
+    "true,false,false",
+  );
+  demand("remove", [await queue.remove(removed), await queue.remove(removed)], "true,false");
+  const dead = IDS.filter((id) => id !== retried && id !== removed);
+  demand(
+    "dead",
+    (await all(queue.dead())).map(({ id }) => id),
+    dead,
+  );
+  demand("purge", [await queue.purge("dead"), await isListed(), await queue.purge("all")], "2,true,2");
+  demand("counts", Object.values(await queue.counts()), "0,0,0,0");
+}

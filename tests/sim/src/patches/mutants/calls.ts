@@ -1,0 +1,38 @@
+// Bugs in the calls and options that few workloads use.
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+export const CALL_MUTANTS: readonly Mutant[] = [
+  mutant("F9", "a touch empties the value", "client/src/operations.ts", [
+    "toTtlMs(ttlSeconds), keepValue: true }",
+    "toTtlMs(ttlSeconds), keepValue: false }",
+  ]),
+  mutant("F9", "the client drops keepTtl", "client/src/operations.ts", [
+    "keepLease: true,",
+    "keepLease: false,",
+  ]),
+  mutant("F9", "a put with keepTtl ends the time to live", "fsm/src/apply/key-writes.ts", [
+    "if (extra.keepLease) lease = before.lease;",
+    "",
+  ]),
+  mutant("F9", "timeToLive counts from the last entry", "node/src/native/reads/reads.ts", [
+    "dueMs - group.logTimeMs - machine.calendar.skippedMs",
+    "dueMs - machine.logTimeMs - machine.calendar.skippedMs",
+  ]),
+  mutant("A3", "the permission to append does not allow an append", "fsm/src/auth/rights.ts", [
+    'keysWith("append", "write", "readwrite")',
+    'keysWith("write", "readwrite")',
+  ]),
+  mutant("A3", "the permission to append allows a change of the stream", "fsm/src/auth/rights.ts", [
+    "this.writable.covers(streamRange(name))",
+    "this.#appendable.covers(streamRange(name))",
+  ]),
+  mutant("F6", "an observer misses the revision after its read", "client/src/recipes/election.ts", [
+    "fromRevision: revision + 1",
+    "fromRevision: revision + 2",
+  ]),
+  mutant("S8", "a range ends at a stream in its middle", "client/src/range-query.ts", [
+    "page.more && edge !== null",
+    "page.more && edge !== null && !isInStream",
+  ]),
+];
