@@ -4,7 +4,7 @@ import * as kit from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import * as model from "@raftkv/kit/model";
 import * as sim from "@raftkv/kit/sim";
-import type { Bundle, Line, Patch } from "@raftkv/kit/sim";
+import type { Bundle, Line, Patch, Product } from "@raftkv/kit/sim";
 import type * as Guest from "./inside/run.js";
 import type { Outcome, Overrides } from "./outcome.js";
 import { LAG_PATCHES } from "./patches/lags.js";
@@ -22,8 +22,8 @@ export function patchesOf(mutant: Mutant | null): Patch[] {
 }
 
 /** Bundles the product with the workloads and faults. */
-export function build(mutant: Mutant | null): Promise<Bundle> {
-  return sim.bundle({ guest: GUEST, patches: patchesOf(mutant) });
+export function build(mutant: Mutant | null, first: readonly Patch[] = []): Promise<Bundle> {
+  return sim.bundle({ guest: GUEST, patches: [...first, ...patchesOf(mutant)] });
 }
 
 /** Ambushes need the marks, so a mutant's build lacks only the marks that would change the text that the bug quotes. */
@@ -34,12 +34,17 @@ function withBug(bug: Patch): Patch[] {
   return [...MARK_PATCHES.filter(fits), bug];
 }
 
-export function load(bundle: Bundle): RunSeed {
-  const product = sim.loadProduct<typeof Guest>(bundle, {
+export function loadWithGuest(bundle: Bundle, shared: Record<string, object> = {}): Product<typeof Guest> {
+  return sim.loadProduct<typeof Guest>(bundle, {
+    ...shared,
     "@raftkv/kit": kit,
     "@raftkv/kit/model": model,
     "@raftkv/kit/sim": sim,
   });
+}
+
+export function load(bundle: Bundle): RunSeed {
+  const product = loadWithGuest(bundle);
   return (seed, overrides, onLine = () => undefined) =>
     product.guest.runSeed(product, seed, overrides, onLine);
 }

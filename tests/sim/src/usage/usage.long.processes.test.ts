@@ -1,0 +1,76 @@
+import { expect } from "chai";
+import { buildRecorder } from "./recorder.js";
+import { readSurface } from "./surface.js";
+
+const NO_TLS = "the simulated network has no TLS";
+/** What no workload can use, and why. */
+const EXEMPT: Readonly<Record<string, string>> = {
+  "ConnectOptions.tls": NO_TLS,
+  "TlsOptions.ca": NO_TLS,
+  "TlsOptions.cert": NO_TLS,
+  "TlsOptions.key": NO_TLS,
+  "TlsOptions.rejectUnauthorized": NO_TLS,
+  "TlsOptions.serverName": NO_TLS,
+  tlsErrorOfAnswer: NO_TLS,
+  dialErrorOf: "it only words the error of a connection that a program has opened without the client",
+};
+
+/** The workloads, faults and rough cost of each run. Only a `history` that is alone may raise the revision. */
+const RUNS = [
+  ["history", "leases,transfer", 2],
+  ["retention", "member", 3],
+  ["users", "wipe,log-damage", 3],
+  ["counter", "wipe", 2],
+  ["counter", "member", 1],
+  ["mirror,consumer,keeper", "none", 6],
+  ["lock,appender,queue,stream", "none", 9],
+] as const;
+/** Every change of the code gives the seeds other runs, so there are far more of them than are usually needed. */
+const SEEDS_MAX = 150;
+
+describe("The simulated workloads", () => {
+  let names: string[];
+  let unused: string[];
+
+  before(async function () {
+    this.timeout(600_000);
+    const { calls, options, owners } = readSurface();
+    const recorder = await buildRecorder(owners);
+    unused = names = [...calls, ...options.keys()];
+    const runs = RUNS.map(([workloads, faults, cost]) => ({
+      workloads: workloads.split(","),
+      faults: faults.split(","),
+      cost,
+      idle: 0,
+    }));
+    for (let seed = 1; seed <= SEEDS_MAX && unused.some((name) => !(name in EXEMPT)); seed += 1) {
+      // The next seed goes to the workloads that are cheap, or have lately shown something new.
+      const run = runs.reduce((best, one) => (one.idle < best.idle ? one : best));
+      const { failure } = await recorder.run(seed, { ...run, isBrief: true });
+      expect(failure, `seed ${seed} with ${run.workloads.join()}`).to.equal(null);
+      const uses = recorder.uses();
+      const left = unused.filter((name) => ![...(options.get(name) ?? [name])].some((use) => uses.has(use)));
+      run.idle += run.cost * (left.length < unused.length ? 1 : 2);
+      unused = left;
+    }
+  });
+
+  it("are held against the calls, options and permissions that the client declares", () => {
+    expect(names).to.include.members([
+      "Client.touch",
+      "Stm.put",
+      "put",
+      "PutFields.keepTtl",
+      'Auth.allow(access)="append"',
+    ]);
+  });
+
+  it("use every call and option of the client", () => {
+    const missing = unused.filter((name) => !(name in EXEMPT));
+    expect(missing, `no workload uses ${missing.join(", ")}`).to.deep.equal([]);
+  });
+
+  it("have no exemption for something that they use, or that is gone", () => {
+    expect(Object.keys(EXEMPT).filter((name) => !unused.includes(name))).to.deep.equal([]);
+  });
+});
