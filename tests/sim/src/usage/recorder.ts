@@ -84,6 +84,6 @@ function note(uses: Set<string>, path: string, value: unknown): void {
   uses.add(value === false ? `${path}=false` : path);
   if (typeof value === "string" && /^[a-z]+$/i.test(value)) uses.add(`${path}="${value}"`);
   else if (Array.isArray(value)) for (const one of value) note(uses, path, one);
-  else if (Object.getPrototypeOf(value) === Object.prototype && !("op" in (value as object)))
+  else if (Object.getPrototypeOf(value) === Object.prototype && !Object.hasOwn(value, "op"))
     for (const [name, field] of Object.entries(value)) note(uses, `${path}.${name}`, field);
 }

@@ -3,11 +3,11 @@ import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
 export const CALL_MUTANTS: readonly Mutant[] = [
-  mutant("F9", "a touch empties the value", "client/src/operations.ts", [
+  mutant("F9", "a touch empties the value", "client/src/model/operations.ts", [
     "toTtlMs(ttlSeconds), keepValue: true }",
     "toTtlMs(ttlSeconds), keepValue: false }",
   ]),
-  mutant("F9", "the client drops keepTtl", "client/src/operations.ts", [
+  mutant("F9", "the client drops keepTtl", "client/src/model/operations.ts", [
     "keepLease: true,",
     "keepLease: false,",
   ]),
@@ -31,7 +31,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     "fromRevision: revision + 1",
     "fromRevision: revision + 2",
   ]),
-  mutant("S8", "a range ends at a stream in its middle", "client/src/range-query.ts", [
+  mutant("S8", "a range ends at a stream in its middle", "client/src/kv/range-query.ts", [
     "page.more && edge !== null",
     "page.more && edge !== null && !isInStream",
   ]),

@@ -200,9 +200,10 @@ async function changeLease(
   if (leases.length > 0 && random.chance(0.4)) {
     const lease = random.pick(leases);
     const logged = { kind: "leaseRevoke", lease: lease.id };
-    if (random.chance(0.4)) lease.stop();
-    else if (random.chance(0.4)) await examiner.write(logged, () => client.revokeLease(lease.id));
-    else if (random.chance(0.5))
+    const way = random.pick(["stop", "stop", "revokeLease", "revoke", "dispose"] as const);
+    if (way === "stop") lease.stop();
+    else if (way === "revokeLease") await examiner.write(logged, () => client.revokeLease(lease.id));
+    else if (way === "revoke")
       await examiner.write(
         logged,
         () => lease.revoke().then(() => ({})),
