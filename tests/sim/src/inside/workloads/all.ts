@@ -21,7 +21,10 @@ import type { Workload } from "./workload.js";
  */
 const TUNING: Readonly<Record<string, Partial<Workload>>> = {
   counter: { faults: ["lost-replies"] },
-  queue: { faults: ["lost-replies", "client-link"], start: together((stage) => queue.start(stage), startDeadJobs) },
+  queue: {
+    faults: ["lost-replies", "client-link"],
+    start: together((stage) => queue.start(stage), startDeadJobs),
+  },
   lock: { start: together((stage) => lock.start(stage), startElection) },
   // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.
   appender: {

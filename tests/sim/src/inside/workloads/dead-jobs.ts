@@ -40,7 +40,8 @@ async function tidy({ load, random }: Stage, client: Client, name: string): Prom
       await pause(200);
     }
   } finally {
-    await (random.chance(0.5) ? worker.close() : worker[Symbol.asyncDispose]());
+    // Either one ends the worker, and the other must then do no harm.
+    for (const end of random.shuffled(["close", Symbol.asyncDispose] as const)) await worker[end]();
   }
   const [retried = "", removed = ""] = random.shuffled(IDS);
   demand(

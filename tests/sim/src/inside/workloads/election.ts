@@ -87,11 +87,14 @@ async function hold(stage: Stage, client: Client): Promise<void> {
     lock = await client.withLock(NAME, work, { ...options, signal, wait: true });
   } else {
     lock = await client.lock(NAME, { ...options, wait: false });
-    if (lock !== null) await (await work(lock))[Symbol.asyncDispose]();
+    if (lock === null && ledger.steps.slice(index).every((step) => leaderAt(step) === null))
+      throw new Error("a lock that nobody holds is refused");
+    // The lock is seldom free, so a caller that is refused waits for it.
+    lock ??= await client.lock(NAME, options);
+    await (await work(lock))[Symbol.asyncDispose]();
   }
-  if (lock === null && ledger.steps.slice(index).every((step) => leaderAt(step) === null))
-    throw new Error("a lock that nobody holds is refused");
-  if (lock !== null && lock.remainingMs > 0) throw new Error(`${lock.key} is still held after its release`);
+  if (lock === null) throw new Error("a caller that waits is refused the lock");
+  if (lock.remainingMs > 0) throw new Error(`${lock.key} is still held after its release`);
 }
 
 /** Each leader must be the model's next one, also if it came at the revision just after the observer's first read. */

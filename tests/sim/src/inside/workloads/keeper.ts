@@ -106,7 +106,7 @@ async function count(run: Run, client: Client, timeoutMs?: number): Promise<{ re
 /** Starts a watch that must deliver both counters together, with every count from its start to the end of the run (F6). */
 function follow({ cluster, pauseMs }: Stage, run: Run, client: Client, random: Random): void {
   // A slow reader with a tiny queue makes the watch pause and register again.
-  const isSlow = random.chance(0.4);
+  const isSlow = run.followers.length % 2 === 0;
   const turn = (isOut: boolean) => (): void => {
     if (follower.isOut === isOut)
       cluster.world.fail(new Error(`a watch reports twice that an outage ${isOut ? "begins" : "ends"}`));

@@ -84,9 +84,11 @@ async function write(run: History, client: Client, random: Random): Promise<unkn
     "txn",
     "fill",
     "lease",
+    "lease",
     "compact",
     "touch",
     "json",
+    "stm",
     "stm",
     "rare",
   ]);
@@ -197,10 +199,10 @@ async function changeLease(
   client: Client,
   random: Random,
 ): Promise<void> {
-  if (leases.length > 0 && random.chance(0.4)) {
+  if (leases.length > 0 && random.chance(0.5)) {
     const lease = random.pick(leases);
     const logged = { kind: "leaseRevoke", lease: lease.id };
-    const way = random.pick(["stop", "stop", "revokeLease", "revoke", "dispose"] as const);
+    const way = random.pick(["stop", "revokeLease", "revoke", "dispose"] as const);
     if (way === "stop") lease.stop();
     else if (way === "revokeLease") await examiner.write(logged, () => client.revokeLease(lease.id));
     else if (way === "revoke")

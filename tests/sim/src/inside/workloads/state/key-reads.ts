@@ -68,7 +68,7 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
     const kv = expected(get(key), ({ entries }) => entries[0] ?? null);
     const send = async (): Promise<unknown> => {
       const found = await client.get(key, options);
-      return random.chance(0.3) ? (found?.toJSON?.() ?? null) : found;
+      return random.chance(0.5) ? (found?.toJSON?.() ?? null) : found;
     };
     return examiner.read({ key, ...options }, send, kv, since(isStale));
   }
