@@ -5,7 +5,10 @@ export interface Overrides {
   readonly workloads: readonly string[];
   /** Likewise for the faults. "none" runs without any. */
   readonly faults: readonly string[];
-  /** Makes the run short and busy, and leaves all repairs to the operator, so that it makes many kinds of calls quickly. */
+  /**
+   * Makes the run short and busy, so that it makes many kinds of calls quickly. It has time for only one change of
+   * members, so the faults begin early, and the operator takes every optional step instead of drawing some.
+   */
   readonly isBrief?: boolean;
 }
 

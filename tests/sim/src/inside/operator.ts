@@ -118,7 +118,7 @@ export class Operator {
     const name = `n${(this.#count += 1)}`;
     const initialCluster = cluster.names.map((other) => `${other}=${cluster.peer(other)}`).join(",");
     drawMachine(cluster.plan(name, { join: true, witness, initialCluster }), this.#random, this.#plan);
-    const [learner, isMistyped] = [this.#random.chance(0.4), this.#random.chance(0.3)];
+    const [learner, isMistyped] = [this.#takesStep(0.4), this.#takesStep(0.3)];
     const peer = cluster.peer(name);
     if (!isMistyped && this.#random.chance(0.5)) this.revive(name);
     await this.#insist(`${name} is added`, async ({ members }) => {
@@ -138,8 +138,12 @@ export class Operator {
     await this.#awaitVote(name);
   }
 
+  #takesStep(chance: number): boolean {
+    return this.#plan.isBrief || this.#random.chance(chance);
+  }
+
   async #promote(name: string): Promise<void> {
-    const force = this.#random.chance(0.5);
+    const force = this.#takesStep(0.5);
     await this.#insist(`${name} is promoted`, async ({ members }) => {
       const list = await members.promote(name, { force }).catch((error: RaftKvError) => {
         throw force && error.code === "QUORUM_AT_RISK"

@@ -39,11 +39,24 @@ const SHORT_LOG = {
   logKeepActiveBytes: 0,
   walSegmentBytes: 16 * KIB,
 };
+/** With these settings, a run spends its time on the clients' calls. */
+const LITTLE_UPKEEP = {
+  checkpointEntries: 100_000,
+  checkpointIntervalMs: 60_000,
+  hashCheckIntervalMs: 0,
+  logKeepEntries: 100_000,
+  maxInflightRequests: 1_024,
+  storeCacheBytes: 256 * KIB,
+  storeHeaderBytes: 1024 * KIB,
+  walMemtableBytes: 1024 * KIB,
+};
 
 export interface Plan {
   readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
   /** Whether the nodes run with --auto. */
   readonly isAuto: boolean;
+  /** See `Overrides.isBrief`. */
+  readonly isBrief: boolean;
   readonly electionTimeoutMs: number;
   readonly workloads: readonly Workload[];
   /** The longest pause of a client between two operations. */
@@ -57,10 +70,11 @@ export interface Plan {
 export function drawPlan(random: Random, overrides: Overrides): Plan {
   const { isBrief = false } = overrides;
   const nodes = random.pick(isBrief ? [3] : [3, 3, 3, 3, 4, 5]);
-  const tickMs = random.pick([10, 25, 50]);
+  const tickMs = random.pick(isBrief ? [50] : [10, 25, 50]);
   const heartbeatMs = Math.max(tickMs, random.pick([50, 100, 150]));
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
+  if (isBrief) Object.assign(settings, LITTLE_UPKEEP);
   const alone = WORKLOADS.find(({ ownShare }) => ownShare !== undefined && random.chance(ownShare));
   const drawn = alone === undefined ? random.shuffled(WORKLOADS).slice(0, random.between(1, 3)) : [alone];
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);
@@ -78,9 +92,10 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const hasGrown = !isBrief && random.chance(GROWN_SHARE);
   // The first member lists only itself, so only this file keeps it from beginning anew while it is cut off (R33).
   if (hasGrown) Object.assign(settings, { clusterFile: CLUSTER_FILE });
-  // Only a member that replaces a witness is added as one.
-  const witnessShare = isBrief && overrides.faults.includes("member") ? 1 : 0.2;
+  // Only the successor of a witness is added as one, and beside a witness no member with data is replaced in place.
+  const witnessShare = isBrief ? Number(overrides.faults.includes("member")) : 0.2;
   return {
+    isBrief,
     isAuto,
     cluster: {
       nodes,

@@ -22,6 +22,8 @@ const PROGRESS = { answers: 3, limitMs: 60_000, everyMs: 100 };
  * needs one snapshot after another, and catches up only when the writes have stopped.
  */
 const CHANGE_UNDER_LOAD_MS = 5_000;
+/** The longest rest between two faults of a brief run, which must not end before its first fault. */
+const BRIEF_REST_MS_MAX = 300;
 const LAST_LOOK_MS = 20_000;
 const RUN_MS_MAX = 10 * 60_000;
 /** A run with more callbacks than this is caught in a loop. */
@@ -140,7 +142,7 @@ async function nemesis(scene: Scene): Promise<void> {
   const { over, plan, random } = scene;
   const faults = plan.faults.filter(({ isStanding }) => isStanding !== true);
   while (faults.length > 0) {
-    await last(scene, random.magnitude(20, 4 * plan.electionTimeoutMs));
+    await last(scene, random.magnitude(20, plan.isBrief ? BRIEF_REST_MS_MAX : 4 * plan.electionTimeoutMs));
     if (over.aborted) return;
     await random.pick(faults).strike(scene);
   }

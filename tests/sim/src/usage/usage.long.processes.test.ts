@@ -15,15 +15,21 @@ const EXEMPT: Readonly<Record<string, string>> = {
   dialErrorOf: "it only words the error of a connection that a program has opened without the client",
 };
 
-/** The workloads, faults and rough cost of each run. Only a `history` that is alone may raise the revision. */
+/**
+ * The workload and faults of each run, and its wait for another turn, which is short if the run is cheap or often misses
+ * a call. A workload runs alone, so that a missed call costs only its time again.
+ */
 const RUNS = [
-  ["history", "leases,transfer", 2],
-  ["retention", "member", 3],
-  ["users", "wipe,log-damage", 3],
-  ["counter", "wipe", 2],
-  ["counter", "member", 1],
-  ["mirror,consumer,keeper", "none", 6],
-  ["lock,appender,queue,stream", "none", 9],
+  ["history", "none", 2],
+  ["retention", "none", 5],
+  ["users", "none", 2],
+  ["mirror", "leases,transfer", 5],
+  ["consumer", "wipe", 10],
+  ["keeper", "none", 10],
+  ["lock", "none", 5],
+  ["appender", "none", 3],
+  ["stream", "member", 10],
+  ["queue", "none", 20],
 ] as const;
 /** Every change of the code gives the seeds other runs, so there are far more of them than are usually needed. */
 const SEEDS_MAX = 150;
@@ -37,20 +43,20 @@ describe("The simulated workloads", () => {
     const { calls, options, owners } = readSurface();
     const recorder = await buildRecorder(owners);
     unused = names = [...calls, ...options.keys()];
-    const runs = RUNS.map(([workloads, faults, cost]) => ({
-      workloads: workloads.split(","),
+    const runs = RUNS.map(([workload, faults, wait]) => ({
+      workloads: [workload],
       faults: faults.split(","),
-      cost,
-      idle: 0,
+      wait,
+      turn: 0,
     }));
     for (let seed = 1; seed <= SEEDS_MAX && unused.some((name) => !(name in EXEMPT)); seed += 1) {
-      // The next seed goes to the workloads that are cheap, or have lately shown something new.
-      const run = runs.reduce((best, one) => (one.idle < best.idle ? one : best));
+      const run = runs.reduce((best, one) => (one.turn < best.turn ? one : best));
       const { failure } = await recorder.run(seed, { ...run, isBrief: true });
       expect(failure, `seed ${seed} with ${run.workloads.join()}`).to.equal(null);
       const uses = recorder.uses();
       const left = unused.filter((name) => ![...(options.get(name) ?? [name])].some((use) => uses.has(use)));
-      run.idle += run.cost * (left.length < unused.length ? 1 : 2);
+      // A run that has shown nothing new is less likely to be the one that lacks something.
+      run.turn += run.wait * (left.length < unused.length ? 1 : 2);
       unused = left;
     }
   });

@@ -43,7 +43,7 @@ function losing(name: string, lose: (scene: Scene, machine: Machine) => string |
           () => process?.isAlive !== true || cluster.running.includes(member),
         );
         await last(scene);
-        await (isSpared && random.chance(0.5)
+        await (isSpared && (plan.isBrief || random.chance(0.5))
           ? operator.replaceInPlace(member)
           : operator.replace(member, false));
       });

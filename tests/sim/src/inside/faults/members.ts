@@ -49,8 +49,9 @@ export const leases: Fault = {
 export const member: Fault = {
   name: "member",
   strike(scene) {
-    const { operator, random } = scene;
-    const leaving = victim(scene);
+    const { cluster, operator, plan, random } = scene;
+    const witness = cluster.names.find((name) => cluster.settings.get(name)?.witness === true);
+    const leaving = plan.isBrief && witness !== undefined ? witness : victim(scene);
     return operator.change(() => operator.replace(leaving, random.chance(0.5)));
   },
 };
