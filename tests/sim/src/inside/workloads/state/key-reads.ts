@@ -11,6 +11,7 @@ import { all, isRefusal } from "../../ledger/examiner.js";
 import type { Step } from "../../ledger/ledger.js";
 import { readTimeToLive } from "./expiry.js";
 import type { History } from "./history.js";
+import { PREFIX } from "./key-requests.js";
 import { readValues } from "./values.js";
 
 const LAST_WATCH_MS = 20_000;
@@ -72,7 +73,9 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
     };
     return examiner.read({ key, ...options }, send, kv, since(isStale));
   }
-  const range = requests.range();
+  // Few of the drawn ranges span the stream, and only a small page is likely to end in it.
+  const meetsStream = skipStreams && random.chance(0.6);
+  const range = meetsStream ? { prefix: PREFIX } : requests.range();
   // A node keeps a revision readable for a client that has read a range at it, even after a compaction.
   const from = since(isStale || (revision > 0 && revision < ledger.last.floor));
   if (revision > 0 && !isStale && random.chance(0.3)) {
@@ -92,7 +95,8 @@ function readSelection({ examiner, ledger, random, requests }: History, client: 
     return examiner.read({ count: range, ...options }, () => client.count(range, options), count, from);
   }
   const selection = requests.selection();
-  const asked = { ...selection, ...options, skipStreams, pageSize: random.pick([0, 0, 2, 5]) };
+  const pageSize = meetsStream ? 2 : random.pick([0, 0, 2, 5]);
+  const asked = { ...selection, ...options, skipStreams, pageSize };
   const joinPages = async (): Promise<unknown> => {
     const pages = await all(client.rangePages(range, asked));
     const isWrong = ({ entries, more, revision: at }: RangeResult, place: number): boolean =>
