@@ -16,6 +16,7 @@ const LAYERS = {
   ],
   client: [
     ". adapters",
+    "past",
     "queue",
     "stream",
     "consumer",

@@ -41,6 +41,10 @@ import { Members } from "./admin/members.js";
 import { Mirror } from "./mirror/mirror.js";
 import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
+import { history, revisionAt, undelete, undo } from "./past/past.js";
+import type { HistoryResult, PastContext } from "./past/past.js";
+import type { HistoryOptions, UndeleteOptions, UndoOptions } from "./past/past-options.js";
+import type { UndoResult } from "./past/undo.js";
 import { listQueues } from "./queue/inspect.js";
 import type { QueueOptions } from "./queue/queue-options.js";
 import { Queue } from "./queue/queue.js";
@@ -81,6 +85,7 @@ export class Client extends KeyValueClient {
   readonly #requests: Requests;
   readonly #submit: (call: Call, options: RequestOptions) => Promise<unknown>;
   readonly #streams: StreamContext;
+  readonly #past: PastContext;
   /** Lists and changes the cluster's members, and transfers leadership. */
   readonly members: Members;
   /** Controls whether the leader uses a lease to serve reads. */
@@ -113,6 +118,11 @@ export class Client extends KeyValueClient {
       closed,
       submit,
       stm: { client: this, turns, prefix, closed, requestTimeoutMs: settings.timeoutMs },
+    };
+    this.#past = {
+      submit: (call, given) => submitCall(dispatcher, settings, call, given),
+      limits: this.#streams.limits,
+      namespace,
     };
     this.members = new Members(submit);
     this.leaderLeases = new LeaderLeases(submit);
@@ -255,6 +265,36 @@ export class Client extends KeyValueClient {
   namespace(prefix: Bytes): Client {
     const own = toBytes("key", prefix);
     return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#shared);
+  }
+
+  /** Tells when and by whom a key or range was changed, newest first. Fails like `get`, or with NOT_UPGRADED. */
+  history<K extends Bytes>(
+    keys: K | Range<K>,
+    options: HistoryOptions = NO_OPTIONS,
+  ): Promise<HistoryResult<KindOf<K>>> {
+    return history(this.#past, keys, options) as Promise<HistoryResult<KindOf<K>>>;
+  }
+
+  /** Returns the revision that the cluster had at a time. Fails like `history`, or with COMPACTED. */
+  revisionAt(time: Date, options: RequestOptions = NO_OPTIONS): Promise<number> {
+    return revisionAt(this.#past, time, options);
+  }
+
+  /**
+   * Reverts the changes of one revision, and never a later change. A large undo takes several atomic steps, so it may
+   * fail after some keys are back. It can then be repeated.
+   * @throws {RaftKvError} UNDO_CONFLICT, COMPACTED, FUTURE_REVISION, NOT_UPGRADED, and the errors of `put`.
+   */
+  undo(revision: number, options: UndoOptions = NO_OPTIONS): Promise<UndoResult<Uint8Array>> {
+    return undo(this.#past, revision, options) as Promise<UndoResult<Uint8Array>>;
+  }
+
+  /** Brings back the keys that clients have deleted, and that are still deleted. Works and fails like `undo`. */
+  undelete<K extends Bytes>(
+    keys: K | Range<K>,
+    options: UndeleteOptions = NO_OPTIONS,
+  ): Promise<UndoResult<KindOf<K>>> {
+    return undelete(this.#past, keys, options) as Promise<UndoResult<KindOf<K>>>;
   }
 
   /** Discards the history before `revision`. Fails like `put`, or with COMPACTED or FUTURE_REVISION. */

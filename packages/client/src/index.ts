@@ -43,6 +43,9 @@ export type {
 } from "./model/operations.js";
 export type { Stm, StmBody } from "./recipes/stm-attempt.js";
 export type { ExpiringKey } from "./kv/expiring-keys.js";
+export type { HistoryEntry, HistoryResult } from "./past/past.js";
+export type { HistoryOptions, UndeleteOptions, UndoOptions } from "./past/past-options.js";
+export type { SkipReason, UndoProgress, UndoResult } from "./past/undo.js";
 export { Queue } from "./queue/queue.js";
 export { Worker } from "./queue/worker.js";
 export type { DeadJob, QueueCounts } from "./queue/inspect.js";
@@ -81,6 +84,7 @@ export {
   ERRORS,
   ProtocolError,
   RaftKvError,
+  type Author,
   type EndpointReport,
   type ErrorCode,
   type LeaderHint,

@@ -7,3 +7,5 @@ export { queueOfTimeStream } from "./queue/time-streams.js";
 export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { connectOnly } from "./connect.js";
+export { readHistory } from "./past/history.js";
+export { runUndo } from "./past/undo.js";

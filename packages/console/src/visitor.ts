@@ -55,7 +55,7 @@ export class Visitor {
 
   get connection(): ServiceConnection {
     if (this.#connection !== null) return this.#connection;
-    const connection = this.service.connect({ unsentBytes: 0, onFull: () => undefined });
+    const connection = this.service.connect({ name: "console", unsentBytes: 0, onFull: () => undefined });
     if (this.isWaiting) this.#response.once("close", () => connection.close());
     else connection.close();
     return (this.#connection = connection.as(this.login));

@@ -65,3 +65,6 @@ export { MEMBER_USER, ROOT } from "./auth/users.js";
 export type { User, UsersView } from "./auth/users.js";
 export type { Secret, UsersChange } from "./auth/users-change.js";
 export { DUE_MARKS_FROM, HANDLES_FROM, dueTimeOf } from "./state/lease-numbers.js";
+export { splitLabel } from "./past/authors.js";
+export type { ClientRef } from "./past/authors.js";
+export type { Viewer } from "./past/stamps.js";

@@ -18,6 +18,8 @@ import type { Alarm } from "./state/alarms.js";
 import { ExpiringKeys } from "./state/expiring-keys.js";
 import { isDueMark } from "./state/lease-numbers.js";
 import { mayBeReserved } from "./stream/reserved-keys.js";
+import { PastReads } from "./past/past-reads.js";
+import { EntryStamp } from "./past/stamps.js";
 import { StreamReads } from "./stream/stream-reads.js";
 import { readPut } from "./command/operation-codec.js";
 import { resultBytes } from "./command/result-codec.js";
@@ -63,6 +65,8 @@ export interface HashPoint {
 export class StateMachine {
   readonly streams: StreamReads;
   readonly expiring: ExpiringKeys;
+  readonly past: PastReads;
+  readonly #stamp = new EntryStamp();
   readonly #store: Store;
   readonly #state: MachineState;
   readonly #reader: CommandReader;
@@ -89,6 +93,7 @@ export class StateMachine {
     this.#sliceBytes = sliceBytes;
     this.streams = new StreamReads(state.streams, store);
     this.expiring = new ExpiringKeys(store);
+    this.past = new PastReads(store, state);
     store.attachGroup({
       smallState: () => state.encode(sliceBytes),
       keysOfLease: (lease) => (isDueMark(lease) ? null : state.leases.keysOf(lease)),
@@ -205,6 +210,13 @@ export class StateMachine {
         }
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
+        if (this.#state.hasStamps && !this.#store.isStamped) {
+          await this.#store.applyMutationsRaft(batch);
+          await this.#store.allowStamps();
+          batch = this.#store.beginBatch();
+        }
+        batch.stamp = this.#state.hasStamps ? this.#stamp.of(reader, this.#state) : null;
+        const { revision } = batch;
         let command = reader.kind === "put" ? null : reader.command();
         let denial = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
         if (denial?.kind === "leases") {
@@ -228,6 +240,8 @@ export class StateMachine {
         }
         const result =
           denial === null ? this.#execute(batch, entry, command, decision) : this.#deny(batch, entry, denial);
+        if (reader.client !== 0 && batch.revision > revision)
+          this.#state.authors.wrote(reader.client, batch.revision);
         results.push(result);
         answerBytes += resultBytes(result);
         if (answerBytes >= answerBytesMax) break;

@@ -345,6 +345,14 @@ export const ERRORS = {
     fact: null,
     meaning: "a value is not JSON, or does not match its schema",
   },
+  UNDO_CONFLICT: {
+    wire: null,
+    retryable: false,
+    outcomeKnown: true,
+    exitCode: 5,
+    fact: null,
+    meaning: "an undo would have to skip keys, and was not allowed to be partial",
+  },
   CLOSED: {
     wire: null,
     retryable: false,
@@ -360,7 +368,7 @@ export type ErrorCode = keyof typeof ERRORS;
 /** The codes that a node can send. The others originate in the client. */
 export type WireErrorCode = Exclude<
   ErrorCode,
-  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "CLOSED"
+  "STREAM_TRIMMED" | "TLS_FAILED" | "MIXED_CLUSTERS" | "INVALID_VALUE" | "UNDO_CONFLICT" | "CLOSED"
 >;
 
 /**

@@ -194,3 +194,114 @@ export interface Permission {
   readonly access: "read" | "write" | "readwrite" | "append";
   readonly range: KeyRange;
 }
+
+/** Who made a change. */
+export interface Author {
+  /**
+   * A client made it, or the cluster did, because a key or lease expired or a stream was trimmed. It is "hidden" if
+   * another user made it and the reader is not root (A10).
+   */
+  readonly kind: "client" | "expiry" | "leaseExpiry" | "streamUpkeep" | "hidden";
+  /** The user, if the client had logged in. */
+  readonly user: string | null;
+  /** The name that the client gave itself. It is null, like the address, if the cluster does not know the client. */
+  readonly client: string | null;
+  readonly address: string | null;
+}
+
+export interface HistoryQuery {
+  readonly range: KeyRange;
+  readonly fromRevision: number;
+  /** The newest revision to list, or 0 for the current one. */
+  readonly toRevision: number;
+  readonly limit: number;
+  /** Whether to list only the deletions that are their keys' last changes. */
+  readonly isDeleted: boolean;
+}
+
+/** What one revision did to the keys of a range. */
+export interface RevisionSummary {
+  readonly revision: number;
+  /** It is null, like the author, for a change from before log format 8. */
+  readonly timeMs: number | null;
+  readonly isTimeApproximate: boolean;
+  readonly author: Author | null;
+  readonly puts: number;
+  readonly deletes: number;
+  /** The first of the changed keys. */
+  readonly keys: readonly Uint8Array[];
+}
+
+/** The newest revisions that changed the keys from the start of a range up to `next`, newest first. */
+export interface HistoryPage {
+  /** The `toRevision` for the next page. */
+  readonly revision: number;
+  readonly floor: number;
+  readonly revisions: readonly RevisionSummary[];
+  readonly next: Uint8Array | null;
+}
+
+/** The place of a time in the history. */
+export interface Moment {
+  /** The last revision up to the time. If the time is too early, it is the last revision whose time is unknown. */
+  readonly revision: number;
+  readonly isTooEarly: boolean;
+  /** The time of the next change, or null if there is none. */
+  readonly nextMs: number | null;
+}
+
+/** Selects the changes in a range that an undo reverts. */
+export interface UndoQuery {
+  readonly range: KeyRange;
+  /** The revision to revert. With 0, the other fields select deletions that are their keys' last changes. */
+  readonly revision: number;
+  readonly fromRevision: number;
+  /** The newest revision to revert, or 0 for the current one. */
+  readonly toRevision: number;
+  /** A user, client name or address, or null for every author. */
+  readonly by: string | null;
+}
+
+/** A key's change at one revision. */
+export interface KeyChange {
+  readonly key: Uint8Array;
+  readonly revision: number;
+}
+
+/** What an undo does with a key (F14, F15). It skips the key unless this is "restore" or "done". */
+export type UndoVerdict =
+  | "restore"
+  | "done"
+  | "changed"
+  | "expired"
+  | "lease"
+  | "stream"
+  | "compacted"
+  | "denied";
+
+/** `bytes` is the size of the value to restore. */
+export interface CheckedChange extends KeyChange {
+  readonly verdict: UndoVerdict;
+  readonly bytes: number;
+}
+
+export interface UndoPage {
+  /** The `toRevision` for the next page. */
+  readonly revision: number;
+  readonly changes: readonly CheckedChange[];
+  readonly next: Uint8Array | null;
+}
+
+export interface Undo {
+  readonly kind: "undo";
+  /** The keys are ascending. */
+  readonly changes: readonly KeyChange[];
+  /** Without this, nothing is written if any key is skipped. */
+  readonly isPartial: boolean;
+}
+
+export interface UndoOutcome {
+  readonly revision: number;
+  /** One verdict for each change. */
+  readonly verdicts: readonly UndoVerdict[];
+}

@@ -34,6 +34,10 @@ export const Op = {
   authChange: 32,
   authQuery: 33,
   keyTimeToLive: 34,
+  history: 35,
+  revisionAt: 36,
+  undoCheck: 37,
+  undo: 38,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

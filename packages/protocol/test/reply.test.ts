@@ -63,8 +63,8 @@ describe("reply frames", () => {
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {
       if (code === "CLOSED" || code === "INVALID_VALUE" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS")
         continue;
-      // The first never travels, and the second has facts of its own, see streams.test.ts.
-      if (code === "STREAM_TRIMMED" || code === "APPEND_CONDITION") continue;
+      // The first two never travel, and the third has facts of its own, see streams.test.ts.
+      if (code === "STREAM_TRIMMED" || code === "UNDO_CONFLICT" || code === "APPEND_CONDITION") continue;
       const { retryable, fact } = ERRORS[code];
       const facts = { leader, retryAfterMs: 5, limit: 6 };
       const [full, bare] = roundTrip(

@@ -10,6 +10,7 @@ import { UNNOTED } from "./disk/pack-notes.js";
 import type { Position } from "./record/position.js";
 import { keyValueOf, valued } from "./read/range.js";
 import { attachedKey } from "./record/record-keys.js";
+import type { Stamp } from "./record/stamp.js";
 import type { Memtables } from "./memory/memtable.js";
 import { isDeletion } from "./record/version.js";
 import type { CheckpointMarks } from "./record/version.js";
@@ -45,6 +46,8 @@ const NOTED_CHANGES_MAX = 4_096;
  * Between beginning a batch and handing it over, the caller may await only `Store.writeAhead`.
  */
 export class MutationBatch {
+  /** The stamp of the next changes. It may be set only after `Store.allowStamps` (S16). */
+  stamp: Stamp | null = null;
   readonly #target: BatchTarget;
   /** The store's position, or a private copy of it between `writeAhead` and `beginEntry`. */
   #position: BatchTarget["position"];
@@ -207,7 +210,11 @@ export class MutationBatch {
     this.#changedInEntry = true;
     if (collectable.size > 0) collectable.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
-    latest.add(put, { modRevision: position.revision, sub: this.#sub, isPut, lease }, marks);
+    latest.add(
+      put,
+      { modRevision: position.revision, sub: this.#sub, isPut, lease, stamp: this.stamp },
+      marks,
+    );
     const { last } = memtables.appended;
     // Tell the garbage collector which version this change replaces. A replaced deletion is reported as 0 (none),
     // because the collector removes deletions separately.

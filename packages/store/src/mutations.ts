@@ -10,6 +10,12 @@ export type Mutation =
   | { readonly kind: "delete"; readonly key: Uint8Array }
   | { readonly kind: "setState"; readonly name: string; readonly value: Uint8Array };
 
+export interface PrefixDeletion {
+  /** The revision of the delete, or the current revision if no key matched. */
+  readonly revision: number;
+  readonly deleted: number;
+}
+
 /** Applies a write that bypasses the log. It uses exactly one revision, and each key's last mutation wins (S13). */
 export function mutate(
   batch: MutationBatch,

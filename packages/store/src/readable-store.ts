@@ -1,35 +1,25 @@
 import { isBlank } from "./read/blank-range.js";
 import { listChanges } from "./read/change-list.js";
 import type { ChangeList, ChangesLimit } from "./read/change-list.js";
-import { EmptyRevisions } from "./check/empty-revisions.js";
-import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
 import { EVERY_KEY, hashContents, hashSmallState, hashWhole } from "./read/contents-hash.js";
 import type { HashedPart, KeysPart, Pace } from "./read/contents-hash.js";
-import type { Database } from "./disk/database.js";
 import { CompactedError, FutureRevisionError, StoreCorruptError } from "./bytes/errors.js";
-import { History } from "./read/history.js";
 import type { KeyRange } from "./bytes/key-range.js";
 import type { KeyValue } from "./record/key-value.js";
-import { LatestVersions } from "./memory/latest-versions.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
 import type { LeaseKeys, LoadedRange } from "./read/loaded-range.js";
 import { listLeaseMarks } from "./read/lease-marks.js";
 import type { LeaseMarks, LeaseSpan } from "./read/lease-marks.js";
 import { oldVersionsShare } from "./read/old-versions.js";
-import type { ResolvedOptions } from "./options.js";
-import { EMPTY_POSITION } from "./record/position.js";
-import type { Position } from "./record/position.js";
+import { Past } from "./read/past.js";
 import { readRange } from "./read/range.js";
 import type { RangeList, RangeQuery, RangeResult } from "./read/range.js";
 import { peekKey, readKey } from "./read/read-key.js";
-import { RevisionPins } from "./read/revision-pins.js";
 import { collectState } from "./checkpoint/small-state.js";
 import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { sizesOf } from "./disk/sizes.js";
 import type { StoreSizes } from "./disk/sizes.js";
-import { Memtables } from "./memory/memtable.js";
-import { ValueSlabs } from "./memory/value-slabs.js";
-import { WriteQueue } from "./disk/write-queue.js";
+import type { StoreParts } from "./store-parts.js";
 
 /** The last log entry applied to the store. Both fields are 0 before the first entry. */
 export interface Applied {
@@ -69,43 +59,6 @@ export interface HeldRevision {
   rangeList(query: RangeQuery): Promise<RangeList>;
   /** Releases the pin, which allows history from this revision on to be garbage-collected. */
   release(): void;
-}
-
-export interface StoreParts {
-  readonly database: Database;
-  readonly queue: WriteQueue;
-  readonly memtables: Memtables;
-  readonly latest: LatestVersions;
-  readonly history: History;
-  readonly pins: RevisionPins;
-  readonly emptyRevisions: EmptyRevisions;
-  readonly scanValueBytesMax: number;
-  /** The current position, which each batch advances. */
-  readonly position: { -readonly [Field in keyof Position]: Position[Field] };
-}
-
-export function storeParts(
-  database: Database,
-  checkpoint: Checkpoint | null,
-  options: ResolvedOptions,
-): StoreParts {
-  const { index, term, revision, floor, keys } = checkpoint ?? EMPTY_POSITION;
-  const { unwrittenBytesMax } = options;
-  const queue = new WriteQueue(database, { revision, unwrittenBytesMax });
-  const slabs = new ValueSlabs(options.cacheBytes);
-  const memtables = new Memtables(revision, slabs, database.location);
-  const latest = new LatestVersions(database, options, { slabs, memtables });
-  return {
-    database,
-    queue,
-    memtables,
-    latest,
-    history: new History(database, memtables, queue, latest),
-    pins: new RevisionPins(),
-    emptyRevisions: new EmptyRevisions(checkpoint?.emptyRevisions),
-    scanValueBytesMax: options.scanValueBytesMax,
-    position: { index, term, revision, floor, keys },
-  };
 }
 
 /** The read methods of `Store`. */
@@ -243,6 +196,12 @@ export abstract class ReadableStore {
     if (fromRevision < first) throw new CompactedError(fromRevision, floor);
     const source = { ...this.parts, floor };
     return this.#reading(fromRevision - 1, () => listChanges(source, fromRevision, revision, limit));
+  }
+
+  /** Lets `read` see all history from the compaction floor to the current revision. It does not block writes. */
+  async readPast<Result>(read: (past: Past) => Promise<Result>): Promise<Result> {
+    this.assertServing();
+    return this.#reading(this.parts.position.floor, () => read(new Past(this.parts)));
   }
 
   /** Loads the live keys of a range for the next log entry. No entry may be applied until this resolves. */

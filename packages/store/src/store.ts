@@ -16,7 +16,7 @@ import type { Change } from "./record/key-value.js";
 import type { LoadedRange } from "./read/loaded-range.js";
 import { MutationBatch } from "./mutation-batch.js";
 import { mutate } from "./mutations.js";
-import type { Mutation } from "./mutations.js";
+import type { Mutation, PrefixDeletion } from "./mutations.js";
 import { OldGenerations } from "./disk/old-generations.js";
 import { openAtCheckpoint } from "./open.js";
 import type { OpenedStore } from "./open.js";
@@ -30,12 +30,6 @@ import type { SmallStateSlices } from "./checkpoint/small-state.js";
 import { SnapshotReader } from "./snapshot/snapshot-reader.js";
 import { nextTurn } from "./bytes/turns.js";
 import { performance } from "./bytes/timers.js";
-
-export interface PrefixDeletion {
-  /** The revision of the delete, or the current revision if no key matched. */
-  readonly revision: number;
-  readonly deleted: number;
-}
 
 /** The time that `writeAhead` may use per event-loop turn. Scans have a separate budget. */
 const WRITING_TURN_MS = 4;
@@ -163,6 +157,16 @@ export class Store extends ReadableStore {
     this.#group = group;
   }
 
+  get isStamped(): boolean {
+    return this.#checkpointer.isStamped;
+  }
+
+  /** Prepares the store for changes with stamps, after which older versions refuse it (S16). No batch may be open. */
+  allowStamps(): Promise<void> {
+    this.assertServing();
+    return this.#checkpointer.allowStamps();
+  }
+
   /** Begins a batch of log entries. Until `applyMutationsRaft` ends it, the caller may await only `writeAhead`. */
   beginBatch(): MutationBatch {
     this.assertServing();
@@ -261,7 +265,7 @@ export class Store extends ReadableStore {
    * Opens a snapshot stream at the current applied index or slightly later (S10). Writes pause briefly while the write
    * queue drains. The reader must be closed, because an open snapshot keeps disk space from being freed.
    */
-  async openSnapshot(): Promise<SnapshotReader> {
+  async openSnapshot({ withStamps = true } = {}): Promise<SnapshotReader> {
     while (this.#snapshotOpening !== null) await this.#snapshotOpening;
     this.assertServing();
     let opened = (): void => undefined;
@@ -271,7 +275,7 @@ export class Store extends ReadableStore {
       while (this.parts.queue.unwrittenBytes > 0);
       this.assertServing();
       const { inlineValueBytesMax } = this.#options;
-      const source = { ...this.parts, inlineValueBytesMax };
+      const source = { ...this.parts, inlineValueBytesMax, isStamped: withStamps && this.isStamped };
       const state = collectState(this.sampleState());
       const { collected } = this.#collector;
       const onClosed = this.parts.pins.snapshotOpened();
@@ -289,12 +293,7 @@ export class Store extends ReadableStore {
    * @throws {StoreCorruptError} a record is corrupt or missing (S14).
    */
   async verify(): Promise<void> {
-    const reader = await this.openSnapshot();
-    try {
-      for (let number = 0; (await reader.chunk(number)) !== null; number++) reader.release(number + 1);
-    } finally {
-      await reader.close();
-    }
+    await (await this.openSnapshot()).verify();
   }
 
   /** Fails the store permanently, so that reads and writes throw (S9). Calls `onFailure` or `onDamage` once. */

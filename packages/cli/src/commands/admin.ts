@@ -2,6 +2,8 @@ import type { Argv } from "yargs";
 import { postCheckpoint } from "../connect/probe.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
+import type { ReadPointArguments } from "../connect/read-point.js";
 import type { Chosen, Context } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
 import { findEndpoints, namedCluster, stoppedHint } from "../connect/endpoints.js";
@@ -136,10 +138,12 @@ function hashRow({ endpoint, name, reason, status }: NodeRow): HashRow {
 
 async function hash(
   context: Context,
-  argv: ClusterOptions & { readonly revision: string | undefined },
+  argv: ClusterOptions & ReadPointArguments,
 ): Promise<ExitCode> {
-  const asked = argv.revision === undefined ? true : wholeNumber("--revision", argv.revision, 1);
-  const rows = (await members(context, argv, asked)).map(hashRow);
+  const point = readPointOf(argv);
+  const asked =
+    typeof point === "number" ? point : await withClient(context, argv, (client) => revisionOf(context, client, point));
+  const rows = (await members(context, argv, asked === 0 ? true : asked)).map(hashRow);
   const different = differing(rows);
   const indexes = new Set(rows.flatMap(({ index }) => (index === null ? [] : [index])));
   if (argv.json) sayJson(context, rows);
@@ -207,9 +211,8 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "hash",
       "compare the nodes' data hashes; exits with 1 if they differ",
       (command) =>
-        clusterOptions(command)
+        readPointOptions(clusterOptions(command), "hash the keys at", "the current state")
           .option("timeout", timeoutOption("10m", "how long to wait for each node"))
-          .option("revision", textOption("hash the keys at this revision", "the current state"))
           .epilogue("Each node reads its whole store to compute the hash.")
           .example("$0 admin hash", "equal hashes at the same index mean equal state")
           .example("$0 admin hash --revision 1000", "compare the keys at one revision, while writes continue")

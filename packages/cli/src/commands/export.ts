@@ -1,6 +1,8 @@
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
+import { readPointOf, readPointOptions, revisionOf } from "../connect/read-point.js";
+import type { ReadPointArguments } from "../connect/read-point.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
@@ -10,16 +12,15 @@ import { whatWasMissed } from "../export/missed-keys.js";
 import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
-import { counted, wholeNumber } from "../input/numbers.js";
+import { counted } from "../input/numbers.js";
 import { demandReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "../export/chunks.js";
-import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
+import { clusterOptions, encodingOption } from "../input/shared-options.js";
 
-interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key"> {
+interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments {
   readonly key: string | undefined;
-  readonly revision: string | undefined;
 }
 
 const SHOWN_FROM_KEYS = 10_000;
@@ -29,7 +30,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   if (key === undefined && (argv.prefix || argv.fromKey))
     throw usageError("KEY is missing: --prefix and --from-key require it");
   const keys = key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key });
-  const asked = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
+  const point = readPointOf(argv);
   // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
     shownFrom: SHOWN_FROM_KEYS,
@@ -38,6 +39,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   demandReader(context);
   const done = await withClient(context, argv, async (client, timeoutMs) => {
     const { ExportLines } = await import("../export/export-lines.js");
+    const asked = await revisionOf(context, client, point);
     const lines = new ExportLines(client, timeoutMs);
     try {
       for await (const text of lines.pages(spanOf(keys), asked)) {
@@ -72,13 +74,12 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.usage,
     heading.describe,
     (command) =>
-      keyRangeOptions(clusterOptions(command, "the time limit for each page"))
+      readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page")))
         .positional("key", {
           type: "string",
           describe: "a key, or the start of a range; omit it for all keys",
         })
         .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
-        .option("revision", textOption("read at this revision", "the latest"))
         .option("key-encoding", encodingOption("KEY and END"))
         .epilogue(
           "Streams whose names are in the range are included. An import assigns new revisions and versions, and " +

@@ -21,11 +21,12 @@ import type { NamedInput } from "../input/named-input.js";
 import { counted, wholeNumber } from "../input/numbers.js";
 import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
-import { clusterOptions, textOption } from "../input/shared-options.js";
+import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
 interface ImportArguments extends ClusterOptions, FromEtcdArguments {
   readonly file: string;
   readonly batch: string | undefined;
+  readonly ifAbsent: boolean;
 }
 
 const PIPELINE_SIZE = 4;
@@ -80,6 +81,7 @@ async function putAll(
 }
 
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
+  if (argv.ifAbsent && argv.fromEtcd !== undefined) throw usageError("--if-absent and --from-etcd cannot be used together");
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
@@ -106,18 +108,19 @@ async function importLines(
   // Warnings are held until the progress bar has finished, because the bar would overwrite them.
   const warnings: string[] = [];
   const reader = new ExportReader((text) => warnings.push(text));
-  const keys = await withClient(context, argv, async (client) => {
+  const { keys, spared } = await withClient(context, argv, async (client) => {
     const { KeyImport } = await import("../export/key-import.js");
     const batches = new KeyBatches(client, { pipelineSize: PIPELINE_SIZE, keysMax });
-    const keyImport = new KeyImport(client, batches, (text) => warnings.push(text));
+    const keyImport = new KeyImport(client, batches, (text) => warnings.push(text), argv.ifAbsent);
     try {
-      return await putAll(reader, input, keyImport, progress);
+      return { keys: await putAll(reader, input, keyImport, progress), spared: keyImport.sparedKeys };
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
     }
   });
   if (reader.withLease > 0) context.err.write(`left out ${counted(reader.withLease, "key")} with a lease\n`);
+  if (spared > 0) context.err.write(`left ${counted(spared, "existing key")} alone\n`);
   const { records, streams } = reader;
   if (reader.count + streams === 0) context.err.write("warning: the input holds no keys\n");
   if (argv.json) sayJson(context, streams === 0 ? { keys } : { keys, streams, records });
@@ -137,8 +140,9 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           describe: "the output of `export` or `etcdctl get -w json`, plain or in gzip; - for standard input",
         })
         .option("batch", textOption("the maximum number of keys per transaction", String(BATCH_KEYS)))
+        .option("if-absent", flagOption("leave existing keys as they are"))
         .epilogue(
-          "Existing keys with the same names are overwritten, and other keys are left alone. Keys with a lease " +
+          "Without --if-absent, existing keys with the same names are overwritten, and other keys are left alone. Keys with a lease " +
             "are skipped, and so are jobs that their queue already has. A failed import may have written some of the keys, and it is safe to run it again.",
         )
         .example("$0 import all.jsonl", "import the output of `raftkv export`")

@@ -2,15 +2,18 @@ import type { Argv } from "yargs";
 import type { Chosen } from "../base/context.js";
 import { delCommand } from "./kv/del.js";
 import { getCommand } from "./kv/get.js";
+import { historyCommand } from "./kv/history.js";
 import { incrCommand } from "./kv/incr.js";
 import { putCommand } from "./kv/put.js";
 import { rangeCommand } from "./kv/range.js";
 import { txnCommand } from "./kv/txn.js";
+import { undeleteCommand, undoCommand } from "./kv/undo.js";
 import { watchCommand } from "./kv/watch.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
+  commands.push(historyCommand, undoCommand, undeleteCommand);
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);
-  return built.demandCommand(1, "kv needs a command: put, get, del, incr, range, watch or txn");
+  return built.demandCommand(1, "kv needs a command: put, get, del, incr, range, watch, txn, history, undo or undelete");
 }

@@ -1,3 +1,4 @@
+import { hostname, userInfo } from "node:os";
 import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Context } from "../base/context.js";
 import { parseDuration } from "../input/duration.js";
@@ -45,7 +46,7 @@ export async function withClient<T>(
   const dial: ConnectOptions = {
     endpoints: endpoints.map(({ address }) => address),
     timeoutMs,
-    clientName: "raftkv-cli",
+    clientName: ownClientName(context),
     maxFrameBytes: FRAME_BYTES_MAX,
     // The id keeps the command away from another cluster that has taken over the ports of a stopped local cluster.
     ...(clusterId === null ? {} : { clusterId }),
@@ -86,6 +87,16 @@ export async function withClient<T>(
   } finally {
     passwords?.close();
     await client?.close();
+  }
+}
+
+/** The history shows this name, so it tells who ran the command and where, even without a login. */
+export function ownClientName({ env }: Context): string {
+  try {
+    return `raftkv-cli ${env["SUDO_USER"] ?? userInfo().username}@${hostname()}`;
+  } catch {
+    // A container's user may have no name.
+    return `raftkv-cli ${hostname()}`;
   }
 }
 

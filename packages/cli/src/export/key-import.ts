@@ -1,8 +1,9 @@
+import { compare } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { queueOfTimeStream } from "@raftkv/client/internal";
 import type { ExportEntry } from "./export-reader.js";
 import { JobImport } from "./job-import.js";
-import type { KeyBatches } from "./key-batches.js";
+import type { KeyBatches, KeyChange } from "./key-batches.js";
 import { changeOf, ifAbsent } from "./key-changes.js";
 import { StreamImport } from "./stream-import.js";
 import type { StreamLine } from "./stream-lines.js";
@@ -14,34 +15,41 @@ export type RecordImport = Pick<StreamImport, "add" | "flush" | "end">;
 
 /** Imports keys. What the libraries store in several keys is written so that running programs never see a part of it. */
 export class KeyImport {
+  /** The number of keys that were left alone because they exist. */
+  sparedKeys = 0;
+  readonly #sparesKeys: boolean;
+  readonly #onSkipped = (): void => void (this.sparedKeys += 1);
   readonly #client: Client;
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
   /** The paths of streams over HTTP, which are written last. */
-  readonly #paths: ExportEntry[] = [];
+  readonly #paths: KeyChange[] = [];
 
-  constructor(client: Client, batches: KeyBatches, warn: (text: string) => void) {
+  constructor(client: Client, batches: KeyBatches, warn: (text: string) => void, sparesKeys = false) {
+    this.#sparesKeys = sparesKeys;
     this.#client = client;
     this.#batches = batches;
     this.#jobs = new JobImport(batches, warn);
   }
 
-  /** The number of added keys that were not written, because their jobs were left out. */
+  /** The number of added keys that were not written, because they exist or their jobs were left out. */
   get leftOutKeys(): number {
-    return this.#jobs.leftOutKeys;
+    return this.#jobs.leftOutKeys + this.sparedKeys;
   }
 
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
     if (key.includes("/v1/") && (await this.#jobs.add(entry))) return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
-    if (id === undefined) return this.#batches.add(changeOf(entry));
+    const onSkipped = entry.isRepeated ? () => undefined : this.#onSkipped;
+    if (id === undefined)
+      return this.#batches.add(this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry));
     // An expired path hides the stream from requests, and still keeps a sweeper from deleting its records as garbage.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
-    this.#paths.push(entry);
-    await this.#batches.add(
-      ifAbsent([key], [{ ...entry, ttlMs: 0, value: Buffer.from(JSON.stringify(expired)) }]),
-    );
+    const placeholder = Buffer.from(JSON.stringify(expired));
+    const isOwn = compare(key).value.equals(placeholder);
+    this.#paths.push(this.#sparesKeys ? { ...ifAbsent([], [entry], [isOwn]), onSkipped } : changeOf(entry));
+    await this.#batches.add(ifAbsent([key], [{ ...entry, ttlMs: 0, value: placeholder }]));
   }
 
   /** Writes the keys that came before a stream, and begins that stream. */
@@ -72,7 +80,7 @@ export class KeyImport {
 
   /** Must be called when the whole export has been read, and its streams are durable. */
   async end(): Promise<void> {
-    for (const path of this.#paths) await this.#batches.add(changeOf(path));
+    for (const path of this.#paths) await this.#batches.add(path);
     await this.#jobs.end();
   }
 }

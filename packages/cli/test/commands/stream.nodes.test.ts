@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { PATIENCE_MS, until } from "@raftkv/kit";
 import { PATIENTLY } from "../support/captured.js";
 import { runCommandLine } from "../../dist/command-line.js";
-import { parseMoment } from "../../dist/commands/stream/moment.js";
+import { parseMoment } from "../../dist/input/moment.js";
 import { recordLines } from "../../dist/commands/stream/record-lines.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 

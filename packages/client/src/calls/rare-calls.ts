@@ -23,7 +23,7 @@ type Answer = Exclude<Reply, ErrorReply>;
  * Makes a call for an infrequent operation, where allocating closures does not matter. Reads take the "write" route
  * too, because only the leader serves leases, sessions and the catalog.
  */
-function rareCall(
+export function rareCall(
   op: Op,
   isWrite: boolean,
   toWire: (id: number, deadlineMs: number) => WireRequest,
@@ -33,7 +33,7 @@ function rareCall(
   return { op, route: "write", isWrite, isIdempotent: false, fault: () => null, toWire, resultOf };
 }
 
-function fieldsOf(reply: Answer): unknown {
+export function fieldsOf(reply: Answer): unknown {
   const { requestId: _id, op: _op, ...fields } = reply;
   return fields;
 }

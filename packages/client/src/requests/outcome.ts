@@ -22,8 +22,10 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
  * Returns the error for a request that the node's version does not support. If the request was sent before and its
  * reply was lost, a newer node may have applied it, so the outcome is unknown (C1).
  */
-export function notUpgraded({ hasLostReply }: PendingRequest, address: string): RaftKvError {
-  const message = `${address} is too old for streams, counters, times to live and users: upgrade every member`;
+export function notUpgraded({ call, hasLostReply }: PendingRequest, address: string): RaftKvError {
+  const lacks =
+    call.isOfVersion5 === true ? "history, times and undo" : "streams, counters, times to live and users";
+  const message = `${address} is too old for ${lacks}: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
   return hasLostReply ? unknownOutcome("an older node took over", error) : error;
 }

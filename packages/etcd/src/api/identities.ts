@@ -24,6 +24,7 @@ export class Identities {
 
   constructor(node: Service, connection: Connection) {
     const link = node.connect({
+      name: "etcd",
       get unsentBytes() {
         return connection.unsentBytes;
       },

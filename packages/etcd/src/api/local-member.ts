@@ -40,7 +40,7 @@ export class LocalMember {
 
   /** The service connection for requests that have no client or must outlive their client. */
   get ownLink(): ServiceConnection {
-    this.#ownLink ??= this.node.connect({ unsentBytes: 0, onFull: () => undefined });
+    this.#ownLink ??= this.node.connect({ name: "etcd", unsentBytes: 0, onFull: () => undefined });
     return this.#ownLink;
   }
 

@@ -5,6 +5,7 @@ import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
+import { decideUndo } from "../past/undo.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
@@ -48,6 +49,8 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
       invariant(plan !== null, "the change of a stream is planned before it is decided");
       return { changes: deletions(batch, plan.keys), conclude: () => plan.conclude(batch.revision) };
     }
+    case "undo":
+      return decideUndo(command, context, loaded.undo);
     case "leaseRevoke": {
       const keys = keysOf([command.lease], loaded);
       const conclude = (): CommandResult => {

@@ -51,6 +51,7 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     }
     case "streamChange":
     case "streamUpkeep":
+    case "undo":
       throw new Error(`a ${command.kind} must go through decide()`);
     case "expire":
       return expireKeys(command.keys, context);
@@ -100,12 +101,14 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "hashCheck":
     case "hashPart":
       return { kind: "hashCheck" };
-    case "settingsChange":
+    case "settingsChange": {
+      const { hasStamps } = state;
       state.changeSettings(command.settings);
+      if (!hasStamps) state.noteOrigin(batch.revision);
       return { kind: "settingsChange", settings: state.settings };
+    }
     case "calendar":
-      state.calendar.lapse(state.logTimeMs, batch.revision);
-      if (command.originMs !== 0) state.calendar.agree(command.originMs);
+      state.setOrigin(command.originMs, batch.revision);
       return { kind: "upkeep", deleted: 0 };
     case "historyLimit": {
       const { historyKeepMs: _replaced, ...others } = state.settings;
@@ -199,9 +202,12 @@ function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState):
   return { kind: "alarm", changed: true };
 }
 
-function changeUsers(change: UsersChange, { leaseGuard, settings, users }: MachineState): CommandResult {
+function changeUsers(change: UsersChange, state: MachineState): CommandResult {
+  const { leaseGuard, settings, users } = state;
+  const deleted = change.kind === "userDelete" && state.hasStamps ? users.named(change.name) : null;
   leaseGuard.usersChanged();
   const refusal = users.change(settings.logFormat < PERMISSIONS_FORMAT ? change : withOneAllKeys(change));
+  if (refusal === null && deleted !== null) state.authors.userDeleted(deleted.id, deleted.name);
   return refusal ?? { kind: "authChange", authRevision: users.revision };
 }
 

@@ -9,6 +9,8 @@ import type { MachineState } from "../state/machine-state.js";
 import type { HeldRevision, RangeList, RangeQuery, RangeResult, Store } from "@raftkv/store";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
+import { loadUndo } from "../past/undo.js";
+import type { Judged } from "../past/undo.js";
 import { readSelection } from "./selection.js";
 import { streamRange } from "../stream/chunk.js";
 import { isOccupied, lookAhead } from "../stream/reserved-keys.js";
@@ -30,7 +32,17 @@ export type FoundKeys = Omit<RangeList, "revision">;
 /** Commands that may read more than single keys. */
 export type LoadedCommand = Extract<
   Command,
-  { readonly kind: "delete" | "txn" | "leaseRevoke" | "clock" | "append" | "streamChange" | "streamUpkeep" }
+  {
+    readonly kind:
+      | "delete"
+      | "txn"
+      | "leaseRevoke"
+      | "clock"
+      | "append"
+      | "streamChange"
+      | "streamUpkeep"
+      | "undo";
+  }
 >;
 
 /** The data read for an entry before the entry is executed. */
@@ -48,6 +60,7 @@ export interface Loaded {
   /** Appends that would create a stream in a range that already holds ordinary keys. */
   readonly occupied: ReadonlySet<TxnAppend>;
   readonly streamPlan: StreamPlan | null;
+  readonly undo: readonly Judged[] | Refused;
   /** The reason why loading stopped early: a limit was exceeded or a revision is unavailable. */
   readonly refusal: Refused | null;
 }
@@ -63,6 +76,7 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
       return (state.streams.find(command.name)?.appendsUntilLook ?? 0) === 0;
     case "streamChange":
     case "streamUpkeep":
+    case "undo":
       return true;
     case "leaseRevoke":
       return state.leases.has(command.lease);
@@ -90,6 +104,8 @@ export async function load(
   else if (command.kind === "leaseRevoke") await loader.lease(command.lease);
   else if (command.kind === "clock") await loader.dueLeases(logTimeMs);
   else if (command.kind === "append") await loader.loneAppend(command);
+  else if (command.kind === "undo")
+    loader.undo = await store.readPast((past) => loadUndo(command, past, state, logTimeMs));
   else loader.streamPlan = await planStreamCommand(command, store, state);
   return loader;
 }
@@ -139,6 +155,7 @@ class Loader implements Loaded {
   readonly leases = new Map<number, readonly { readonly key: Uint8Array }[]>();
   readonly occupied = new Set<TxnAppend>();
   streamPlan: StreamPlan | null = null;
+  undo: Loaded["undo"] = [];
   refusal: Refused | null = null;
   readonly #store: Store;
   readonly #state: MachineState;

@@ -124,6 +124,8 @@ function authorizeCommand(
     case "increment":
     case "append":
       return rights.toDo(command);
+    case "undo":
+      return command.changes.reduce<Refused | null>((denial, { key }) => denial ?? rights.toUndo(key), null);
     case "streamChange":
       return rights.toWriteStream(command.name);
     case "leaseRevoke":

@@ -45,6 +45,11 @@ export class Rights {
     return this.writable.covers(streamRange(name)) ? null : lacks("writeStream", name);
   }
 
+  /** An undo needs read permission too, because its verdict tells whether the key has changed (A10). */
+  toUndo(key: Uint8Array): Refused | null {
+    return this.#toWriteKey(key) ?? this.toReadKey(key);
+  }
+
   /** Checks both branches, since the choice of branch depends on the data. */
   toRun(txn: Txn): Refused | null {
     let refusal: Refused | null = null;

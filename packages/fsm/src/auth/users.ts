@@ -69,6 +69,10 @@ export class Users {
     return this.#byNumber.get(number) ?? null;
   }
 
+  withId(id: number): User | null {
+    return this.numbered(id) ?? [...this.all()].find((user) => user.id === id) ?? null;
+  }
+
   /** Returns the users in the order in which they were added. */
   all(): Iterable<User> {
     return this.#byName.values();

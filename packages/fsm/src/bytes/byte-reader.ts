@@ -69,6 +69,10 @@ export class ByteReader {
     return this.bytes.subarray(this.at - length, this.at);
   }
 
+  text(): string {
+    return this.list(() => String.fromCharCode(this.varint())).join("");
+  }
+
   /** Reads a count, and then that many items. */
   list<Item>(read: (reader: ByteReader) => Item): Item[] {
     const items: Item[] = [];

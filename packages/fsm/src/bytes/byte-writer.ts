@@ -67,6 +67,12 @@ export class ByteWriter {
     this.at += bytes.length;
   }
 
+  /** Writes a list of UTF-16 code units, which takes one byte for each ASCII character. */
+  text(text: string): void {
+    this.varint(text.length);
+    for (let at = 0; at < text.length; at++) this.varint(text.charCodeAt(at));
+  }
+
   list<Item>(items: readonly Item[], write: (writer: ByteWriter, item: Item) => void): void {
     this.varint(items.length);
     for (const item of items) write(this, item);

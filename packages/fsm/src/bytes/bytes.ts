@@ -19,6 +19,17 @@ export function nameOf(bytes: Uint8Array): string {
   return name;
 }
 
+/** Decodes the bytes behind a result of `nameOf` as UTF-8, if they are valid. */
+export function textOf(name: string): string {
+  try {
+    return decodeURIComponent(
+      name.replaceAll(/[%\u0080-\u00ff]/g, (one) => `%${one.charCodeAt(0).toString(16)}`),
+    );
+  } catch {
+    return name;
+  }
+}
+
 /** Each byte becomes an argument, and V8 limits the number of arguments, so the input must be short. */
 function fromCharacters(bytes: Uint8Array): string {
   return String.fromCharCode.apply(null, bytes as unknown as number[]);

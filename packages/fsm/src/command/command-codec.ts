@@ -5,7 +5,14 @@ import { ByteReader } from "../bytes/byte-reader.js";
 import { ByteWriter } from "../bytes/byte-writer.js";
 import type { Command, Envelope } from "./command.js";
 import { CommandFormatError } from "../errors.js";
-import { LOG_FORMAT, LOG_FORMAT_BASE, STREAMS_FORMAT, demandKnownFormat, formatOf } from "./log-format.js";
+import {
+  LOG_FORMAT,
+  LOG_FORMAT_BASE,
+  STAMPS_FORMAT,
+  STREAMS_FORMAT,
+  demandKnownFormat,
+  formatOf,
+} from "./log-format.js";
 import {
   readDelete,
   readIncrement,
@@ -17,6 +24,7 @@ import {
   writeTxn,
 } from "./operation-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
+import type { ClientRef } from "../past/authors.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
 import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
@@ -49,11 +57,13 @@ export const KINDS = [
   "calendar",
   "expiryResume",
   "historyLimit",
+  "undo",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
 /** Added to the kind byte if the envelope has a user. */
 const WITH_USER = 0x80;
+const WITH_CLIENT = 0x40;
 const STAMP_MS_MAX = 2 ** 48 - 1;
 
 export interface DecodedCommand {
@@ -88,8 +98,9 @@ export function encodeInto(
 export function decode(bytes: Uint8Array): DecodedCommand {
   const reader = new CommandReader(LOG_FORMAT);
   reader.open(bytes);
-  const { stampMs, session, number, answeredBelow, predecessor, user, isForwarded } = reader;
-  const inSession = { session, number, answeredBelow, predecessor };
+  const { stampMs, session, number, answeredBelow, predecessor, user, isForwarded, client } = reader;
+  const place = { session, number, answeredBelow, predecessor };
+  const inSession = client === 0 ? place : { session, number, answeredBelow, predecessor, client };
   return {
     stampMs,
     envelope: user === 0 ? inSession : { ...inSession, user, isForwarded },
@@ -110,6 +121,7 @@ export class CommandReader extends ByteReader implements Envelope {
   predecessor = 0;
   user = 0;
   isForwarded = false;
+  client: ClientRef = 0;
 
   readonly #logFormat: number;
   readonly #put = {
@@ -134,12 +146,13 @@ export class CommandReader extends ByteReader implements Envelope {
     demandKnownFormat(format, this.#logFormat);
     if (format < LOG_FORMAT_BASE) this.fail(`format ${format}`);
     const number = this.byte();
-    const kind = KINDS[(number % WITH_USER) - 1];
+    const kind = KINDS[(number % WITH_CLIENT) - 1];
     if (kind === undefined) this.fail(`kind ${number} is not in the range 1 to ${KINDS.length}`);
     this.kind = kind;
     this.stampMs = this.uint48();
     this.user = number < WITH_USER ? 0 : this.varint();
     this.isForwarded = number >= WITH_USER && this.byte() !== 0;
+    this.client = (number & WITH_CLIENT) === 0 ? 0 : this.varint() || this.text();
     this.session = this.varint();
     if (this.session === 0) {
       this.number = 0;
@@ -182,14 +195,17 @@ export class CommandReader extends ByteReader implements Envelope {
 }
 
 function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs: number): void {
-  const { user = 0 } = envelope;
-  writer.byte(user === 0 ? formatOf(command) : Math.max(formatOf(command), STREAMS_FORMAT));
-  writer.byte((KIND_BYTES.get(command.kind) ?? 0) + (user === 0 ? 0 : WITH_USER));
+  const { client = 0, user = 0 } = envelope;
+  writer.byte(Math.max(formatOf(command), user === 0 ? 0 : STREAMS_FORMAT, client === 0 ? 0 : STAMPS_FORMAT));
+  const flags = (user === 0 ? 0 : WITH_USER) + (client === 0 ? 0 : WITH_CLIENT);
+  writer.byte((KIND_BYTES.get(command.kind) ?? 0) + flags);
   writer.uint48(Math.min(stampMs, STAMP_MS_MAX));
   if (user !== 0) {
     writer.varint(user);
     writer.byte(envelope.isForwarded === true ? 1 : 0);
   }
+  if (client !== 0) writer.varint(typeof client === "number" ? client : 0);
+  if (typeof client === "string") writer.text(client);
   writer.varint(envelope.session);
   if (envelope.session !== 0) {
     writer.varint(envelope.number);
@@ -227,6 +243,13 @@ function writeCommand(writer: ByteWriter, command: Command): void {
       return;
     case "expire":
       writer.list(command.keys, (_, key) => writer.blob(key));
+      return;
+    case "undo":
+      writer.byte(command.isPartial ? 1 : 0);
+      writer.list(command.changes, (_, { key, revision }) => {
+        writer.blob(key);
+        writer.varint(revision);
+      });
       return;
     case "revisionRaise":
       writer.varint(command.revision);
@@ -306,6 +329,14 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       };
     case "expire":
       return { kind, keys: reader.list(() => reader.blob()) };
+    case "undo": {
+      const isPartial = reader.byte() !== 0;
+      return {
+        kind,
+        isPartial,
+        changes: reader.list(() => ({ key: reader.blob(), revision: reader.varint() })),
+      };
+    }
     case "revisionRaise":
       return { kind, revision: reader.varint(), compact: reader.byte() !== 0 };
     case "authChange":

@@ -6,8 +6,10 @@ import type {
   TxnDelete,
   TxnIncrement,
   TxnPut,
+  Undo,
 } from "@raftkv/protocol/model";
 import type { UsersChange } from "../auth/users-change.js";
+import type { ClientRef } from "../past/authors.js";
 import type { Alarm } from "../state/alarms.js";
 import type { Settings } from "../state/settings.js";
 
@@ -18,6 +20,7 @@ export type Command =
   | NestedTxn
   | TxnIncrement
   | TxnAppend
+  | Undo
   | { readonly kind: "leaseGrant"; readonly ttlMs: number; readonly chosen?: ChosenLease }
   | { readonly kind: "leaseRevoke"; readonly lease: number }
   | { readonly kind: "leaseKeepAlive"; readonly leases: readonly number[] }
@@ -106,6 +109,8 @@ export interface Envelope {
   readonly user?: number;
   /** Whether a member forwarded this write for a user, in the member's own session. Ignored without `user`. */
   readonly isForwarded?: boolean;
+  /** The requesting client. Absent or 0 if it is unknown. */
+  readonly client?: ClientRef;
 }
 
 export const NO_SESSION: Envelope = { session: 0, number: 0, answeredBelow: 0, predecessor: 0 };

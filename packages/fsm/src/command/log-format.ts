@@ -16,11 +16,14 @@ import { NewerFormatError } from "../errors.js";
  * - 6: kinds 16 to 23, setting 12, a user in the envelope, extra fields in puts, deletes, gets and grants, reserved
  *   stream keys, and the state pieces `streams`, `lease-ids`, `alarms`, `users` and `session-owners`.
  * - 7: kinds 24 to 26, setting 13, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
- * - 8: setting 14 (`leaseBase`).
+ * - 8: setting 14 (`leaseBase`), kind 27 (`undo`), a client in the envelope, stamps, and the state pieces `authors`
+ *   and `origins`.
  */
 export const LOG_FORMAT = 8;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */
 const LEASE_BASE_FORMAT = 8;
+/** Gives every change its time and its author. */
+export const STAMPS_FORMAT = 8;
 /** Adds the wall-clock time agreed by the voters to the log. */
 export const CALENDAR_FORMAT = 7;
 /**
@@ -61,6 +64,8 @@ export function formatOf(command: Command): number {
     case "expiryResume":
     case "historyLimit":
       return CALENDAR_FORMAT;
+    case "undo":
+      return STAMPS_FORMAT;
     case "hashCheck":
       return 2;
     case "hashPart":

@@ -1,3 +1,4 @@
+import type { UndoVerdict } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import type { KeyValue } from "@raftkv/store";
@@ -31,7 +32,17 @@ const KINDS = [
   "revisionRaise",
   "alarm",
   "authChange",
+  "undo",
 ] as const satisfies readonly CommandResult["kind"][];
+const VERDICTS: readonly UndoVerdict[] = [
+  "restore",
+  "done",
+  "changed",
+  "expired",
+  "lease",
+  "stream",
+  "compacted",
+];
 const OPS = [
   "put",
   "delete",
@@ -59,6 +70,8 @@ export function resultBytes(result: CommandResult | OpResult): number {
       return result.stream === null ? 0 : result.stream.name.length + result.stream.fence.length;
     case "leaseKeepAlive":
       return result.leases.length * ENTRY_BYTES;
+    case "undo":
+      return result.verdicts.length;
     default:
       return 0;
   }
@@ -144,6 +157,10 @@ export function writeResult(writer: ByteWriter, result: CommandResult): void {
     case "authChange":
       writer.varint(result.authRevision);
       return;
+    case "undo":
+      writer.varint(result.revision);
+      writer.list(result.verdicts, (_, verdict) => writer.byte(VERDICTS.indexOf(verdict)));
+      return;
     case "alarm":
       writer.byte(result.changed ? 1 : 0);
       return;
@@ -214,6 +231,11 @@ export function readResult(reader: ByteReader): CommandResult {
       return { kind, deleted: reader.varint() };
     case "authChange":
       return { kind, authRevision: reader.varint() };
+    case "undo": {
+      const verdict = (): UndoVerdict =>
+        VERDICTS[reader.byte()] ?? reader.fail("an unknown verdict of an undo");
+      return { kind, revision: reader.varint(), verdicts: reader.list(verdict) };
+    }
     case "alarm":
       return { kind, changed: reader.byte() !== 0 };
     case "revisionRaise":

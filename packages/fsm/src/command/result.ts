@@ -1,4 +1,4 @@
-import type { StreamInfo } from "@raftkv/protocol/model";
+import type { StreamInfo, UndoOutcome } from "@raftkv/protocol/model";
 import type { KeyValue } from "@raftkv/store";
 import type { Settings } from "../state/settings.js";
 
@@ -50,6 +50,7 @@ export type CommandResult =
   /** The result of `streamUpkeep` and `expire`. `deleted` is the number of deleted keys. */
   | { readonly kind: "upkeep"; readonly deleted: number }
   | { readonly kind: "revisionRaise"; readonly revision: number }
+  | ({ readonly kind: "undo" } & UndoOutcome)
   | { readonly kind: "authChange"; readonly authRevision: number }
   | { readonly kind: "alarm"; readonly changed: boolean }
   /** Answers a retry of a command that ran at `revision`, if the result was too large to keep or is now forbidden. */

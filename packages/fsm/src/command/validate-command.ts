@@ -1,6 +1,7 @@
 import type { Compare, KeyRange, Txn, TxnOp } from "@raftkv/protocol/model";
 import { nameOf } from "../bytes/bytes.js";
 import { routesProblem } from "../state/catalog-change.js";
+import { compareBytes } from "../bytes/bytes.js";
 import type { Command } from "./command.js";
 import { CommandTooLargeError, InvalidCommandError } from "../errors.js";
 import { isEmptyRange } from "../bytes/key-range.js";
@@ -59,6 +60,15 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
       if (problem !== null) throw new InvalidCommandError(problem);
       return;
     }
+    case "undo":
+      checkCount("operationsMax", "changes of an undo", command.changes.length, limits);
+      for (const [at, { key }] of command.changes.entries()) {
+        checkKey(key, limits);
+        const before = command.changes[at - 1];
+        if (before !== undefined && compareBytes(before.key, key) >= 0)
+          throw new InvalidCommandError("the keys of an undo must ascend");
+      }
+      return;
     case "settingsChange":
       for (const name of SETTING_NAMES) {
         const value = command.settings[name] ?? 1;

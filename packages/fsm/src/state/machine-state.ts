@@ -10,17 +10,21 @@ import { Streams } from "../stream/streams.js";
 import { SLICE_BYTES } from "./items-sample.js";
 import { Leases } from "./leases.js";
 import { Calendar } from "../time/calendar.js";
-import { CALENDAR_FORMAT, LOG_FORMAT, PERMISSIONS_FORMAT } from "../command/log-format.js";
+import { Origins } from "../time/origins.js";
+import { Authors } from "../past/authors.js";
+import { CALENDAR_FORMAT, LOG_FORMAT, PERMISSIONS_FORMAT, STAMPS_FORMAT } from "../command/log-format.js";
 import { Sessions } from "./sessions.js";
 import { DEFAULT_SETTINGS, readSettings, writeSettings } from "./settings.js";
 import type { Settings } from "./settings.js";
 import { decodePiece, encodePiece, pieceHead } from "./small-state.js";
 
 const ALARMS_STATE = "alarms";
+const AUTHORS_STATE = "authors";
 const CALENDAR_STATE = "calendar";
 const CLOCK_STATE = "clock";
 const LEASE_IDS_STATE = "lease-ids";
 const LEASES_STATE = "leases";
+const ORIGINS_STATE = "origins";
 const OWNERS_STATE = "session-owners";
 const SESSIONS_STATE = "sessions";
 const SETTINGS_STATE = "settings";
@@ -35,6 +39,8 @@ export class MachineState {
   readonly streams = new Streams();
   readonly users = new Users();
   readonly calendar = new Calendar();
+  readonly origins = new Origins();
+  readonly authors = new Authors();
   readonly leaseGuard = new LeaseGuard(this.leases);
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
@@ -58,6 +64,8 @@ export class MachineState {
       this.settings = { ...DEFAULT_SETTINGS, ...readSettings(reader, logFormat) };
     });
     decodePiece(CALENDAR_STATE, piece(CALENDAR_STATE), (reader) => this.calendar.read(reader));
+    decodePiece(ORIGINS_STATE, piece(ORIGINS_STATE), (reader) => this.origins.read(reader));
+    decodePiece(AUTHORS_STATE, piece(AUTHORS_STATE), (reader) => this.authors.read(reader));
     decodePiece(ALARMS_STATE, piece(ALARMS_STATE), (reader) => (this.alarms = readAlarms(reader)));
     decodePiece(LEASE_IDS_STATE, piece(LEASE_IDS_STATE), (reader) => this.leaseIds.read(reader));
     decodePiece(STREAMS_STATE, piece(STREAMS_STATE), (reader) => this.streams.read(reader));
@@ -103,6 +111,25 @@ export class MachineState {
     if (begins(PERMISSIONS_FORMAT)) this.users.joinAllKeys();
   }
 
+  /** Whether changes get stamps (F16). */
+  get hasStamps(): boolean {
+    return this.settings.logFormat >= STAMPS_FORMAT;
+  }
+
+  /** Notes that log time may have stood still after `revision`, and adopts the origin unless it is 0 (F11). */
+  setOrigin(originMs: number, revision: number): void {
+    this.calendar.lapse(this.logTimeMs, revision);
+    if (originMs !== 0) this.calendar.agree(originMs);
+    this.noteOrigin(revision);
+  }
+
+  /** Records the calendar's origin for the stamps of the revisions after this one. */
+  noteOrigin(revision: number): void {
+    if (!this.hasStamps) return;
+    this.origins.lapse(revision);
+    if (this.calendar.isCurrent) this.origins.agree(this.calendar.originMs);
+  }
+
   get #hasCalendar(): boolean {
     return this.settings.logFormat >= CALENDAR_FORMAT;
   }
@@ -123,7 +150,7 @@ export class MachineState {
 
   /** Makes up for the time without a leader: renews leases and sessions (F5), and notes a gap in log time (F11). */
   beginTerm(revision: number): void {
-    if (this.#hasCalendar) this.calendar.lapse(this.logTimeMs, revision);
+    if (this.#hasCalendar) this.setOrigin(0, revision);
     this.leases.renewAll(this.logTimeMs);
     this.sessions.renewAll(this.logTimeMs);
   }
@@ -137,11 +164,13 @@ export class MachineState {
     // Pieces added in log format 6 are omitted while empty, so that old and new members encode the same bytes.
     return slicesOf([
       [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
+      [AUTHORS_STATE, this.hasStamps ? [encodePiece((writer) => this.authors.write(writer))] : []],
       [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],
       [CATALOG_STATE, [encodeCatalog(this.#catalog)]],
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],
       [LEASE_IDS_STATE, leaseIds.size === 0 ? [] : withHead(leaseIds.slices(sliceBytes))],
       [LEASES_STATE, withHead(this.leases.slices(sliceBytes))],
+      [ORIGINS_STATE, this.hasStamps ? [encodePiece((writer) => this.origins.write(writer))] : []],
       [OWNERS_STATE, ifAny(this.sessions.ownersPiece())],
       [SESSIONS_STATE, withHead(this.sessions.slices(sliceBytes))],
       [SETTINGS_STATE, [encodePiece((writer) => writeSettings(writer, this.settings))]],

@@ -38,6 +38,8 @@ export function authorizeRead(
   if (request.op === Op.range) return toDenial(rights.toRead(request.range));
   if (request.op === Op.expiryList && request.past !== undefined)
     return toDenial(rights.toRead(request.past.range));
+  if (request.op === Op.history || (request.op === Op.undoCheck && request.query.revision === 0))
+    return toDenial(rights.toRead(request.query.range));
   if (request.op === Op.txn) return toDenial(rights.toRun(request));
   if (request.op === Op.streamInfo) return toDenial(rights.toReadStream(request.name));
   return authorize(accessLevelFor(request.op), login, users);

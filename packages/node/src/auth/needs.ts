@@ -53,6 +53,11 @@ export const NEEDS: {
     range: "read",
     watch: "read",
     streamInfo: "read",
+    history: "read",
+    revisionAt: "login",
+    // The check of a range's deletions also requires `read` on that range.
+    undoCheck: "filtered",
+    undo: "readwrite",
     put: "write",
     delete: "write",
     append: "append",

@@ -245,7 +245,11 @@ async function snapshot(
   const whyNot = async () =>
     (denial = await httpSnapshotRefusal(request, options.authority, options.options));
   const { snapshotIdleMs } = options.options;
-  const refusal = await sendSaved(response, snapshotIdleMs, (take) => options.service().save(take, whyNot));
+  // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
+  const withStamps = url.searchParams.get("stamps") === "true";
+  const refusal = await sendSaved(response, snapshotIdleMs, (take) =>
+    options.service().save(take, whyNot, withStamps),
+  );
   if (refusal !== null && !isRefused(response, denial)) json(response, 503, { error: refusal.message });
 }
 

@@ -55,7 +55,7 @@ class Receiver {
     this.#idleMs = idleMs;
     response.once("close", this.#abort);
     this.#connection.once("close", this.#abort);
-    if (this.#connection.destroyed) this.#abort();
+    if (response.destroyed || this.#connection.destroyed) this.#abort();
   }
 
   get isGone(): boolean {

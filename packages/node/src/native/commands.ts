@@ -1,5 +1,4 @@
-import { NO_SESSION } from "@raftkv/fsm";
-import type { Command, Envelope } from "@raftkv/fsm";
+import type { ClientRef, Command, Envelope } from "@raftkv/fsm";
 import { Op, leaseOfId } from "@raftkv/protocol";
 import type {
   AppendRequest,
@@ -19,12 +18,14 @@ import type {
   SessionPlace,
   StreamChangeRequest,
   TxnRequest,
+  UndoRequest,
 } from "@raftkv/protocol";
 
 export type WriteRequest =
   | PutRequest
   | DeleteRequest
   | TxnRequest
+  | UndoRequest
   | IncrementRequest
   | AppendRequest
   | StreamChangeRequest
@@ -53,6 +54,8 @@ export function commandOf(request: WriteRequest): Command {
       return request.increment;
     case Op.append:
       return request.append;
+    case Op.undo:
+      return request.undo;
     case Op.streamChange:
       return { kind: "streamChange", name: request.name, change: request.change, nowMs: 0 };
     case Op.revisionRaise:
@@ -91,29 +94,14 @@ export function envelopeOf(
   request: WriteRequest | AuthChangeRequest,
   place: SessionPlace | null,
   user = 0,
+  client: ClientRef = 0,
 ): Envelope {
-  const envelope = sessionEnvelope(request, place);
-  if (user === 0) return envelope;
-  const { session, number, answeredBelow, predecessor } = envelope;
-  return { session, number, answeredBelow, predecessor, user };
-}
-
-function sessionEnvelope(request: WriteRequest | AuthChangeRequest, place: SessionPlace | null): Envelope {
-  if (place === null) return NO_SESSION;
-  const { session, answeredBelow } = place;
-  switch (request.op) {
-    case Op.leaseKeepAlive:
-    case Op.sessionOpen:
-      return NO_SESSION;
-    case Op.sessionClose:
-    case Op.sessionKeepAlive:
-      return { session, number: 0, answeredBelow, predecessor: 0 };
-    case Op.txn:
-    case Op.append:
-      return { session, number: request.requestId, answeredBelow, predecessor: request.predecessor };
-    default:
-      return { session, number: request.requestId, answeredBelow, predecessor: 0 };
-  }
+  const { op } = request;
+  if (place === null || op === Op.leaseKeepAlive || op === Op.sessionOpen)
+    return { session: 0, number: 0, answeredBelow: 0, predecessor: 0, user, client };
+  const number = op === Op.sessionClose || op === Op.sessionKeepAlive ? 0 : request.requestId;
+  const predecessor = op === Op.txn || op === Op.append ? request.predecessor : 0;
+  return { session: place.session, number, answeredBelow: place.answeredBelow, predecessor, user, client };
 }
 
 export function missingSessionMessage(request: WriteRequest): string | null {

@@ -16,6 +16,7 @@ import {
 import type { ClientOrigin, EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { clientLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
 import { isDenial } from "../auth/refusals.js";
@@ -61,6 +62,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly socket: Socket;
   readonly kept: KeptAccount;
   login: Login;
+  label = "";
   turn = 0;
   turnBytes = 0;
   largeAnswerAtMs: number | null = null;
@@ -305,6 +307,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       this.#cut("there are too many clients", null, CLOSE_TRY_LATER);
       return;
     }
+    this.label = clientLabel(hello.clientName, this.login.address);
     if (login !== null) this.login = login;
     this.#send(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();

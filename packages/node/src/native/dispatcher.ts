@@ -6,6 +6,7 @@ import { performance } from "@raftkv/protocol/timers";
 import { AuthService } from "./auth-service.js";
 import type { Authority } from "../auth/authority.js";
 import { isUnauthenticated } from "../auth/before-login.js";
+import { clientOf } from "../auth/client-label.js";
 import { NO_LOGIN } from "../auth/refusals.js";
 import type { WriteOrigin } from "../group/writes/client-proposal.js";
 import { ClientProposal } from "../group/writes/client-proposal.js";
@@ -84,6 +85,9 @@ export class NativeDispatcher {
       case Op.streamList:
       case Op.expiryList:
       case Op.keyTimeToLive:
+      case Op.history:
+      case Op.revisionAt:
+      case Op.undoCheck:
         this.#reads.serve(request, requester);
         return;
       case Op.memberList:
@@ -141,7 +145,7 @@ export class NativeDispatcher {
     request: WriteRequest | AuthChangeRequest,
     command: Command,
     session: SessionPlace | null,
-    { login }: Requester,
+    { label, login }: Requester,
     origin: WriteOrigin,
   ): void {
     const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
@@ -153,7 +157,7 @@ export class NativeDispatcher {
       origin.refused(requestId, now === null ? unavailable(whyNot()) : NO_LOGIN);
       return;
     }
-    const envelope = envelopeOf(request, session, user);
+    const envelope = envelopeOf(request, session, user, clientOf(command, label, now));
     const waitMs = request.deadlineMs === 0 ? requestTimeoutMs : request.deadlineMs;
     const beganMs = performance.now();
     admission.admit(

@@ -16,6 +16,7 @@ import {
   sessionOpenReply,
   streamChangeReply,
   txnReply,
+  undoReply,
 } from "@raftkv/protocol";
 import type { WireReply } from "@raftkv/protocol";
 import { InvariantViolation } from "raft-ts";
@@ -39,6 +40,8 @@ export function resultReply(requestId: number, result: CommandResult): WireReply
       return streamChangeReply(requestId, result.revision, result);
     case "revisionRaise":
       return revisionRaiseReply(requestId, result.revision);
+    case "undo":
+      return undoReply(requestId, result);
     case "leaseGrant":
       return leaseGrantReply(requestId, result.lease, result.ttlMs);
     case "leaseRevoke":

@@ -7,6 +7,8 @@ import type { Reader } from "../service/reads/read-path.js";
 export interface Requester extends Reader, WriteOrigin {
   /** Absent for an anonymous client. */
   login?: Login;
+  /** See `clientLabel`. */
+  readonly label?: string;
   /** Whether the client speaks the protocol of 0.2.0 or earlier. */
   readonly isOld?: boolean;
   /** Sends a warning, if the client's protocol version supports them. */

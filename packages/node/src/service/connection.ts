@@ -4,6 +4,7 @@ import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from
 import { performance } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
 import { authorize } from "../auth/authorize.js";
+import { clientLabel, clientOf } from "../auth/client-label.js";
 import type { Login } from "../auth/login.js";
 import { answerQuery } from "../auth/queries.js";
 import { NOT_SHOWN, unavailable } from "../base/refusals.js";
@@ -70,6 +71,10 @@ export class ClientState implements Caller, Reader {
     this.share = new ClientShare(options.scheduler, (isFull) => client.onFull(isFull));
   }
 
+  get name(): string {
+    return this.#client.name ?? "";
+  }
+
   get isBehind(): boolean {
     return this.options.isBehind(this.#client.unsentBytes);
   }
@@ -89,8 +94,10 @@ export class Connection implements ServiceConnection {
   readonly #options: ConnectionOptions;
   readonly #client: ClientState;
   readonly #login: Login;
+  readonly #label: string;
 
   constructor(client: ClientState, login: Login) {
+    this.#label = clientLabel(client.name, login.address);
     this.#options = client.options;
     this.#client = client;
     this.#login = login;
@@ -113,6 +120,7 @@ export class Connection implements ServiceConnection {
     const call = new WriteCall(command, {
       caller,
       user: this.#user,
+      client: clientOf(command, this.#label, this.#options.serving()),
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
       answer: authority.enabled ? this.#audited(answer) : answer,
       account: { budget, traffic, took: timings.write, beganMs },

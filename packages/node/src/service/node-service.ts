@@ -109,7 +109,11 @@ export class NodeService implements Service {
   }
 
   /** Saves this node's present state. `whyNot` is asked once the snapshot is open, as permissions may change (A2). */
-  async save(take: TakePiece, whyNot: () => Promise<RequestRefusal | null>): Promise<RequestRefusal | null> {
+  async save(
+    take: TakePiece,
+    whyNot: () => Promise<RequestRefusal | null>,
+    withStamps = false,
+  ): Promise<RequestRefusal | null> {
     const serving = this.#parts.serving();
     if (serving === null || serving.data === null || serving.store === null)
       return readRefusal(serving, this.#parts.whyNot);
@@ -117,7 +121,7 @@ export class NodeService implements Service {
     const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
     let refusal: RequestRefusal | null = null;
     const isAllowed = async (): Promise<boolean> => (refusal = await whyNot()) === null;
-    if (await serving.data.snapshots.save(about, take, isAllowed)) return refusal;
+    if (await serving.data.snapshots.save(about, take, isAllowed, withStamps)) return refusal;
     return overloaded("this node is saving too many snapshots at once: try again later");
   }
 

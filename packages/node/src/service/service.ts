@@ -87,6 +87,8 @@ export interface Protocol {
 
 /** The node's view of one client connection, implemented by the protocol. */
 export interface ServiceClient {
+  /** The client's name in the history, such as the name of the protocol. */
+  readonly name?: string;
   /** The bytes still buffered for sending to the client. The client's reads are refused while this is too high. */
   readonly unsentBytes: number;
   /** The memory account for the keys of the client's watches. Defaults to a new account. */

@@ -27,6 +27,7 @@ export const WATCH = {
   noDelete: false,
   progress: false,
 };
+const SPAN = { range: DATA, fromRevision: 0, toRevision: 0 };
 const APPEND = {
   name: STREAM,
   records: Buffer.of(0, 0),
@@ -57,6 +58,10 @@ export const REQUESTS: Readonly<Record<keyof typeof Op, WireRequest>> = {
   streamChange: wire.streamChangeRequest(1, 0, STREAM, { kind: "trim", seq: 0 }),
   keyTimeToLive: wire.keyTimeToLiveRequest(1, 0, KEY),
   expiryList: wire.expiryListRequest(1, 0, null),
+  history: wire.historyRequest(1, 0, { ...SPAN, limit: 1, isDeleted: false }),
+  revisionAt: wire.revisionAtRequest(1, 0, 0),
+  undoCheck: wire.undoCheckRequest(1, 0, { ...SPAN, revision: 1, by: null }),
+  undo: wire.undoRequest(1, 0, { kind: "undo", changes: [{ key: KEY, revision: 1 }], isPartial: false }),
   leaseGrant: wire.leaseGrantRequest(1, 0, 600_000),
   leaseKeepAlive: wire.leaseKeepAliveRequest(1, 0, [LEASE]),
   leaseTimeToLive: wire.leaseTimeToLiveRequest(1, 0, LEASE, true),

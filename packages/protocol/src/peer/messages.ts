@@ -187,6 +187,6 @@ function decodeField(value: unknown, type: FieldType, name: string): unknown {
   if (type === "boolean" && typeof value === "boolean") return value;
   if (type === "bytes" && Buffer.isBuffer(value)) return value;
   throw new ProtocolError(
-    `${name} is ${describe(value)}: ${type === "bytes" ? "bytes are" : "a boolean is"} wanted`,
+    `${name} is ${describe(value)}: ${type === "bytes" ? "bytes are" : "a boolean is"} expected`,
   );
 }

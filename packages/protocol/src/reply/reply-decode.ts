@@ -2,6 +2,7 @@ import { authReplyFromWire } from "../auth/auth-replies.js";
 import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";
 import type { LeaderHint } from "../errors.js";
+import { pastReplyFromWire } from "../past/past-replies.js";
 import { readColumns } from "./read-columns.js";
 import { keyValuesFromWire, previousFromWire } from "./key-value.js";
 import { leaderFromWire } from "../cluster/leader.js";
@@ -222,6 +223,11 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.streamInfo:
     case Op.streamList:
       return streamReplyFromWire(requestId, op, fields);
+    case Op.history:
+    case Op.revisionAt:
+    case Op.undoCheck:
+    case Op.undo:
+      return pastReplyFromWire(requestId, op, fields);
     case Op.login:
     case Op.authChange:
     case Op.authQuery:
@@ -258,7 +264,7 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
       tuple(fields, 2, "a reply of two fields");
       return { requestId, op };
     default:
-      throw new ProtocolError(`a reply's operation is ${describe(op)}: 0 to 30 are known`);
+      throw new ProtocolError(`a reply's operation is ${describe(op)}: 0 to ${Op.undo} are known`);
   }
 }
 

@@ -1,3 +1,4 @@
+import type { PastReply } from "../past/past-replies.js";
 import type { AuthReply } from "../auth/auth.js";
 import type { ErrorCode, ErrorFact } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
@@ -272,4 +273,5 @@ export type Reply =
   | ExpiryListReply
   | KeyTimeToLiveReply
   | AuthReply
+  | PastReply
   | ErrorReply;

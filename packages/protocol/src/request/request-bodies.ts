@@ -21,6 +21,7 @@ import {
   wantId,
   wantTuple,
 } from "./request-fault.js";
+import { wantHistoryQuery, wantKeyChange, wantUndoQuery } from "../past/past-requests.js";
 import type { RouteChange } from "../model.js";
 import type { ClientRequest, PutRequest, WatchRequest } from "./request.js";
 import { wantAppend, wantStreamChange, wantStreamName } from "../stream/stream-requests.js";
@@ -70,6 +71,10 @@ export const FIELDS: readonly (number | undefined)[] = [
   4, // authChange
   4, // authQuery
   4, // keyTimeToLive
+  9, // history
+  4, // revisionAt
+  9, // undoCheck
+  5, // undo
 ];
 
 /** These operations may have one more field than FIELDS specifies. */
@@ -180,6 +185,18 @@ function toRareBody(
       return { requestId, op, deadlineMs, query: wantAuthQuery(fields[3]) };
     case Op.keyTimeToLive:
       return { requestId, op, deadlineMs, key: wantKey(fields[3], limits) };
+    case Op.history:
+      return { requestId, op, deadlineMs, query: wantHistoryQuery(fields, limits) };
+    case Op.revisionAt:
+      return { requestId, op, deadlineMs, timeMs: wantCount(fields[3], "the time") };
+    case Op.undoCheck:
+      return { requestId, op, deadlineMs, query: wantUndoQuery(fields, limits) };
+    case Op.undo: {
+      const items = countedList(fields[3], "changes", limits, operations);
+      const changes = items.map((item) => wantKeyChange(item, limits));
+      const isPartial = wantBoolean(fields[4], "whether it is partial");
+      return { requestId, op, deadlineMs, undo: { kind: "undo", changes, isPartial } };
+    }
     case Op.expiryList: {
       const list = { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
       if (fields.length === 4) return list;
@@ -264,7 +281,7 @@ function wantConsistency(value: unknown): boolean {
 /** Decodes a list whose elements count toward the frame's operation limit. */
 function countedList(
   value: unknown,
-  name: "leases" | "routes",
+  name: "leases" | "routes" | "changes",
   limits: Limits,
   operations: { left: number },
 ): readonly unknown[] {

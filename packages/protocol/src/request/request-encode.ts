@@ -238,6 +238,7 @@ export function requestWeight(request: WireRequest): number {
     case Op.txn:
       return 1 + txnOperations(request.slice(4));
     case Op.leaseKeepAlive:
+    case Op.undo:
       return 1 + (request[3] as readonly unknown[]).length;
     case Op.catalogChange:
       return 1 + (request[4] as readonly unknown[]).length;

@@ -1,4 +1,5 @@
 import type {
+  HistoryQuery,
   KeyRange,
   PutExtra,
   RangeSelection,
@@ -8,6 +9,8 @@ import type {
   Txn,
   TxnAppend,
   TxnIncrement,
+  Undo,
+  UndoQuery,
 } from "../model.js";
 import type { AuthRequest } from "../auth/auth.js";
 import type { MembersChange } from "../cluster/members.js";
@@ -193,7 +196,21 @@ export interface ExpiryListRequest extends RequestFields {
   readonly past?: { readonly range: KeyRange; readonly revision: number };
 }
 
+/** A read of the history. */
+export type PastRequest = RequestFields &
+  (
+    | { readonly op: typeof Op.history; readonly query: HistoryQuery }
+    | { readonly op: typeof Op.revisionAt; readonly timeMs: number }
+    | { readonly op: typeof Op.undoCheck; readonly query: UndoQuery }
+  );
+export interface UndoRequest extends RequestFields {
+  readonly op: typeof Op.undo;
+  readonly undo: Undo;
+}
+
 export type ClientRequest =
+  | PastRequest
+  | UndoRequest
   | AuthRequest
   | IncrementRequest
   | AppendRequest

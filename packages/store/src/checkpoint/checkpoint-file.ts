@@ -13,6 +13,8 @@ import { nextTurn } from "../bytes/turns.js";
  * a second LevelDB. Later formats added sorted tables (3), packs (4), pack notes (5) and record checksums (6).
  */
 export const CHECKPOINT_FORMAT = 6;
+/** Changes may have stamps. A store takes this format only when it needs it, and is not copied for it (S16). */
+const STAMPED_FORMAT = 7;
 /** A snapshot begins with a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
@@ -32,6 +34,8 @@ export interface Checkpoint extends Position {
   readonly state: SmallState;
   /** The revisions at or above the floor that have no change. Absent if there are none (S13). */
   readonly emptyRevisions?: readonly RevisionSpan[];
+  /** Present if the store's changes may have stamps, including those after this checkpoint. */
+  readonly isStamped?: true;
 }
 
 /** The file was written by a newer version of raftkv. */
@@ -130,7 +134,10 @@ async function replaceFile(
 }
 
 /** Encodes a header line, a JSON line and the pieces of the small state, yielding to the event loop (C5). */
-export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOINT_FORMAT): Promise<Buffer> {
+export async function encodeCheckpoint(
+  checkpoint: Checkpoint,
+  format = checkpoint.isStamped === true ? STAMPED_FORMAT : CHECKPOINT_FORMAT,
+): Promise<Buffer> {
   const names = [...checkpoint.state.keys()].sort();
   const values = names.map((name) => checkpoint.state.get(name) ?? new Uint8Array());
   const facts = {
@@ -163,7 +170,7 @@ export async function encodeCheckpoint(checkpoint: Checkpoint, format = CHECKPOI
   return bytes;
 }
 
-export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKPOINT_FORMAT): Checkpoint {
+export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = STAMPED_FORMAT): Checkpoint {
   const headEnd = bytes.subarray(0, HEAD_BYTES_MAX).indexOf(NEWLINE);
   const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(headEnd, 0)));
   if (head === null) {
@@ -173,20 +180,14 @@ export function decodeCheckpoint(bytes: Buffer, path: string, formatMax = CHECKP
   const format = Number(head[1]);
   if (format < 1) throw new StoreCorruptError(path, "a format of at least 1", `${format}`);
   const body = bytes.subarray(headEnd + 1);
-  // If the checksum is valid for the current format but the header names another format, a bit of the format number was
-  // flipped. Report that as corruption, not as an unknown format.
-  const isFlipped =
-    format === (CHECKPOINT_FORMAT ^ 1) &&
-    crc32(body, crcOfFormat(CHECKPOINT_FORMAT)) === parseInt(head[2] ?? "", 16);
-  if (isFlipped)
-    throw new StoreCorruptError(path, `format ${CHECKPOINT_FORMAT}, as its checksum says`, `${format}`);
   if (format > formatMax) throw new CheckpointFormatError(path, format, formatMax);
   if (body.length !== Number(head[3])) {
     throw new StoreCorruptError(path, `${head[3]} bytes after its header`, `${body.length}`);
   }
   const crc = crc32(body, crcOfFormat(format)).toString(16).padStart(8, "0");
   if (crc !== head[2]) throw new StoreCorruptError(path, `a checksum of ${head[2]}`, crc);
-  return decodeBody(body, path);
+  const checkpoint = decodeBody(body, path);
+  return format === STAMPED_FORMAT ? { ...checkpoint, isStamped: true } : checkpoint;
 }
 
 /**

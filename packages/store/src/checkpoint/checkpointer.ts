@@ -28,11 +28,14 @@ export interface CheckpointSource {
 export class Checkpointer {
   readonly #source: CheckpointSource;
   #recorded: Checkpoint | null;
+  /** True once the checkpoint on disk, if there is one, has the format that allows stamps. */
+  isStamped: boolean;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(source: CheckpointSource, recorded: Checkpoint | null) {
     this.#source = source;
     this.#recorded = recorded;
+    this.isStamped = recorded?.isStamped === true;
   }
 
   /** The checkpoint that the next open would roll back to, or null if there is none yet. */
@@ -44,7 +47,8 @@ export class Checkpointer {
   async sample(): Promise<Checkpoint> {
     const { generation, sample, state } = this.#source;
     const position = sample();
-    return { ...position, generation, state: await collectState(state()) };
+    const sampled = { ...position, generation, state: await collectState(state()) };
+    return this.isStamped ? { ...sampled, isStamped: true } : sampled;
   }
 
   /** Queues a checkpoint that covers at least all entries applied before the call. */
@@ -52,6 +56,19 @@ export class Checkpointer {
     const made = this.#last.then(() => this.#make(whenDurable));
     this.#last = made.catch(() => undefined);
     return made;
+  }
+
+  /** Rewrites the checkpoint in the format that allows stamps, so that older versions refuse the store (S16). */
+  allowStamps(): Promise<void> {
+    const { directory, fileSystem } = this.#source;
+    const done = this.#last.then(async () => {
+      const stamped = this.#recorded === null ? null : ({ ...this.#recorded, isStamped: true } as const);
+      if (stamped !== null) await this.#orFail(() => writeCheckpoint(fileSystem, directory, stamped));
+      this.#recorded = stamped;
+      this.isStamped = true;
+    });
+    this.#last = done.catch(() => undefined);
+    return done;
   }
 
   async idle(): Promise<void> {

@@ -92,7 +92,10 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   if (lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
   invariant(!options.reverse, "changes are read in ascending order");
   const isWithin = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
-  const range = isWithin ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
+  // A caller that continues inside a large revision must not read that revision from its start again.
+  const hasPack = (key: Buffer): boolean => isPack(key, level.getSync(key) ?? NO_KEY);
+  const isLoose = isWithin && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
+  const range = isWithin && !isLoose ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
   const blocks = new Blocks(level, range);
   return {
     nextv: async (count) => {

@@ -11,6 +11,7 @@ import {
 import type { Entry } from "./header-entry.js";
 import type { MutableValueRef, ValueRef } from "./key-value-list.js";
 import { DELETED, decodeRecord, markValueElsewhere, modRevisionOf } from "../record/record.js";
+import { markUnstamped } from "../record/stamp.js";
 import { PREFETCHED } from "../bytes/prefetch.js";
 import type { ValueSlabs } from "./value-slabs.js";
 import type { Version } from "../record/version.js";
@@ -305,6 +306,7 @@ export class HeaderCache {
     words[word + SLAB_AT + 1] = slab < TWO_POW_32 ? 0 : slab / TWO_POW_32;
     const moved = at + PREFIX_BYTES - keyFrom;
     for (let i = from; i < headerTo; i++) ring[moved + i] = source[i] ?? 0;
+    markUnstamped(ring, moved + headerFrom);
     if (!entry.isEmpty) markValueElsewhere(ring, moved + headerFrom);
   }
 

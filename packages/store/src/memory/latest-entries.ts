@@ -2,6 +2,7 @@ import { ChangeRef } from "../record/change-ref.js";
 import type { ChangeMemory } from "./change-memory.js";
 import { LATEST } from "../record/record-keys.js";
 import { markValueElsewhere } from "../record/record.js";
+import { endBeforeStamp, markUnstamped } from "../record/stamp.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
 import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
@@ -61,18 +62,22 @@ export class LatestEntries implements EntrySource {
 
   #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
     const isInline = to - valueFrom <= this.#inlineValueBytesMax;
-    const end = isInline ? to : valueFrom;
+    const headerTo = endBeforeStamp(source, headerFrom, valueFrom);
+    const valueBytes = isInline ? to - valueFrom : 0;
+    const recordBytes = headerTo - headerFrom + valueBytes;
     const keyBytes = 1 + headerFrom - keyFrom;
-    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + 1 + end - keyFrom);
+    const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + keyBytes + recordBytes);
     this.bytes = bytes;
     const { offsets } = this;
-    offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), end - headerFrom + 1);
+    offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), recordBytes + 1);
     offsets.keyTo = offsets.keyFrom + keyBytes;
-    offsets.to = offsets.keyTo + end - headerFrom;
+    offsets.to = offsets.keyTo + recordBytes;
     offsets.isRemoval = false;
     bytes[offsets.keyFrom] = LATEST;
-    // A change and a table entry have the same layout: key, header, value.
-    copyBytes(source, keyFrom, end, bytes, offsets.keyFrom + 1);
-    if (!isInline) markValueElsewhere(bytes, offsets.keyTo);
+    // A table entry has the layout of a change without its stamp: key, header, value.
+    copyBytes(source, keyFrom, headerTo, bytes, offsets.keyFrom + 1);
+    markUnstamped(bytes, offsets.keyTo);
+    if (isInline) copyBytes(source, valueFrom, to, bytes, offsets.to - valueBytes);
+    else markValueElsewhere(bytes, offsets.keyTo);
   }
 }

@@ -12,6 +12,7 @@ import type { ScannedKey } from "./latest-scan.js";
 import type { NextVersion } from "../record/predecessor.js";
 import { ROOT_NUMBERS_MAX, decodeRecord, encodeHeader, headerBytesMax } from "../record/record.js";
 import { LATEST, LATEST_PREFIX_BYTES } from "../record/record-keys.js";
+import { endBeforeStamp } from "../record/stamp.js";
 import { copyBytes } from "../tables/entries.js";
 import type { Memtables } from "./memtable.js";
 import type { ValueSlabs } from "./value-slabs.js";
@@ -175,7 +176,7 @@ export class LatestVersions {
     entry.source = last.bytes;
     entry.keyFrom = last.keyFrom;
     entry.headerFrom = last.headerFrom;
-    entry.headerTo = last.valueFrom;
+    entry.headerTo = endBeforeStamp(last.bytes, last.headerFrom, last.valueFrom);
     entry.modRevision = next.modRevision;
     entry.slab = lastSlab;
     entry.valueStart = last.valueFrom;

@@ -1,6 +1,8 @@
 import { invariant } from "../bytes/errors.js";
 import { BASES_SHIFT, DELETED, FIXED_BYTES, LEASED, basesIn } from "./record.js";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
+import { STAMP_BYTES_MAX, addStamp } from "./stamp.js";
+import type { Stamp } from "./stamp.js";
 import type { CheckpointMarks } from "./version.js";
 
 /** The maximum number of varints in a header, not counting the tree roots (see `Predecessor`) that it inherits. */
@@ -12,6 +14,7 @@ export interface NextVersion {
   readonly sub: number;
   readonly isPut: boolean;
   readonly lease: number;
+  readonly stamp: Stamp | null;
 }
 
 /**
@@ -82,12 +85,12 @@ export class Predecessor {
 
   /** The maximum size of the next version's header. */
   get nextBytesMax(): number {
-    return FIXED_BYTES + NUMBERS_MAX * VARINT_BYTES_MAX + this.#rootsTo - this.#rootsFrom;
+    return FIXED_BYTES + NUMBERS_MAX * VARINT_BYTES_MAX + STAMP_BYTES_MAX + this.#rootsTo - this.#rootsFrom;
   }
 
   /** Writes the next version's header at `offset`, and returns the offset after it. */
   writeNext(target: Buffer, offset: number, next: NextVersion, marks: CheckpointMarks): number {
-    const { modRevision, sub, isPut, lease } = next;
+    const { modRevision, sub, isPut, lease, stamp } = next;
     const bases = this.#basesFor(marks);
     target[offset] = (isPut ? 0 : DELETED) | (lease === 0 ? 0 : LEASED) | (bases << BASES_SHIFT);
     let at = writeVarint(target, offset + 1, modRevision);
@@ -99,7 +102,7 @@ export class Predecessor {
     at = this.#writeAncestry(target, at);
     if (bases > 0) at = this.#writeBase(target, at, marks.recorded);
     if (bases > 1 && marks.pending !== null) at = this.#writeBase(target, at, marks.pending);
-    return at;
+    return stamp === null ? at : addStamp(target, offset, at, stamp);
   }
 
   /** Writes the next version's rank and the roots of the older trees. */

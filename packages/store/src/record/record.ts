@@ -1,11 +1,12 @@
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
+import { STAMPED, STAMP_NUMBERS, markUnstamped } from "./stamp.js";
 import { NONE } from "./version.js";
 import type { Version } from "./version.js";
 
 /**
  * The encoding of a version (see docs/internals/storage-format.md). A key's latest version (an `L` record) has the same
- * bytes as its change in the history, except that the `L` record omits a value larger than `inlineValueBytesMax`.
+ * bytes as its change in the history, except that it omits the stamp, and a value above `inlineValueBytesMax`.
  *
  * A header includes two lists. Roots are shortcuts to older versions of the key. Bases are the revisions that the key
  * had at recent checkpoints, which a rollback restores.
@@ -18,7 +19,7 @@ const BASES_MAX = 2;
 export const LEASED = 0x10;
 /** Another change of the same revision follows this one. Only changes in LevelDB have this flag (S13). */
 export const FOLLOWED = 0x20;
-const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED | FOLLOWED;
+const KNOWN_FLAGS = DELETED | VALUE_ELSEWHERE | (BASES_MASK << BASES_SHIFT) | LEASED | FOLLOWED | STAMPED;
 
 /** The header bytes that are not varints: the flags, the rank and the root count. */
 export const FIXED_BYTES = 3;
@@ -119,6 +120,8 @@ export class RecordHeader {
   rootsFrom = 0;
   rootNumbers = 0;
   baseNumbers = 0;
+  /** The offset of the stamp, or -1 if there is none. */
+  stampFrom = 0;
   /** The offset of the value, or -1 if the value is stored only in the change record. */
   valueFrom = 0;
 
@@ -141,6 +144,8 @@ export class RecordHeader {
     READER.at += 2;
     this.rootsFrom = READER.at;
     READER.skip(this.rootNumbers + this.baseNumbers);
+    this.stampFrom = (flags & STAMPED) === 0 ? -1 : READER.at;
+    if (this.stampFrom >= 0) READER.skip(STAMP_NUMBERS);
     this.valueFrom = (flags & VALUE_ELSEWHERE) === 0 ? READER.at : -1;
     if (READER.at > to) return `${to - from} bytes, its header needs more`;
     const isDeletion = (flags & DELETED) !== 0;
@@ -163,7 +168,7 @@ export function decodeRecord(
   const fault = HEADER.read(bytes, from, to);
   if (fault !== null) throw damaged(directory, key, fault);
   const { modRevision, sub, createRevision, version, lease, previous, rank } = HEADER;
-  const { baseNumbers, rootNumbers, rootsFrom, valueFrom } = HEADER;
+  const { baseNumbers, rootNumbers, rootsFrom, stampFrom, valueFrom } = HEADER;
   READER.open(bytes, rootsFrom);
   const roots = rootNumbers === 0 ? NONE : readNumbers(rootNumbers);
   const bases = baseNumbers === 0 ? NONE : readNumbers(baseNumbers);
@@ -179,9 +184,19 @@ export function decodeRecord(
     roots,
     bases,
     source: bytes,
+    stampFrom,
     valueStart: valueFrom,
     valueEnd: to,
   };
+}
+
+/** Returns a valid change in the form that it had before there were stamps. */
+export function withoutStamp(record: Buffer): Buffer {
+  HEADER.read(record, 0, record.length);
+  if (HEADER.stampFrom < 0) return record;
+  const plain = Buffer.concat([record.subarray(0, HEADER.stampFrom), record.subarray(HEADER.valueFrom)]);
+  markUnstamped(plain, 0);
+  return plain;
 }
 
 /** Returns the error for a malformed record. `key` is latin1-encoded. */

@@ -24,6 +24,8 @@ export interface Version {
    */
   readonly bases: readonly number[];
   readonly source: Buffer;
+  /** The offset of the stamp in `source`. It is -1 if there is none, or if the version was not read from its change. */
+  readonly stampFrom: number;
   /** -1 if the value was not loaded and must be read from the history. */
   readonly valueStart: number;
   readonly valueEnd: number;

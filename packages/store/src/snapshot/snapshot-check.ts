@@ -46,7 +46,7 @@ export class SnapshotCheck {
    * @throws {SnapshotDamagedError} the chunk is corrupt or out of order. No more chunks may be added.
    */
   add(bytes: Buffer, take: (key: Buffer, value: Buffer) => void): ChunkKind {
-    const { kind, number, body } = decodeChunk(bytes);
+    const { kind, number, isStamped, body } = decodeChunk(bytes);
     if (number !== this.#next) throw new SnapshotDamagedError(`chunk ${this.#next}`, `chunk ${number}`);
     const inHead = this.#head === null;
     if ((kind === "head" && !inHead) || (kind !== "head" && number === 0)) {
@@ -54,7 +54,7 @@ export class SnapshotCheck {
     }
     if (kind === "head") this.#pieces.push(Buffer.from(body));
     else {
-      this.#head ??= decodeHead(Buffer.concat(this.#pieces));
+      this.#head ??= decodeHead(Buffer.concat(this.#pieces), isStamped);
       this.#pieces = [];
       if (kind === "records") this.#eachRecord(body, take);
       else this.#end(body);
@@ -95,9 +95,10 @@ export class SnapshotCheck {
   }
 }
 
-function decodeHead(body: Buffer): Checkpoint {
+function decodeHead(body: Buffer, isStamped: boolean): Checkpoint {
   try {
-    return decodeCheckpoint(body, "the snapshot's head", SNAPSHOT_HEAD_FORMAT);
+    const head = decodeCheckpoint(body, "the snapshot's head", SNAPSHOT_HEAD_FORMAT);
+    return isStamped ? { ...head, isStamped } : head;
   } catch (error) {
     if (!(error instanceof StoreCorruptError)) throw error;
     throw new SnapshotDamagedError(error.expected, error.found, { cause: error });

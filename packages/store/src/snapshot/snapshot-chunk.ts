@@ -8,7 +8,7 @@ import { StoreError } from "../bytes/errors.js";
  *          0     4  magic, "RKVS"
  *          4     4  CRC-32 of the rest of the chunk
  *          8     4  length of the chunk in bytes, header included
- *         12     1  format, 1
+ *         12     1  format: 2 if the changes may have stamps, otherwise 1
  *         13     1  kind: 1 head, 2 records, 3 end
  *         14     2  zero
  *         16     4  number of the chunk in the stream, from 0
@@ -17,7 +17,8 @@ import { StoreError } from "../bytes/errors.js";
  * docs/internals/storage-format.md describes the bodies.
  */
 export const CHUNK_HEADER_BYTES = 20;
-export const SNAPSHOT_FORMAT = 1;
+const PLAIN_FORMAT = 1;
+const STAMPED_FORMAT = 2;
 /** A chunk of this size takes 1 to 2 ms to produce or consume (C5). */
 export const CHUNK_BYTES_TARGET = 128 * 1024;
 
@@ -31,6 +32,7 @@ export type ChunkKind = (typeof KINDS)[number];
 export interface Chunk {
   readonly kind: ChunkKind;
   readonly number: number;
+  readonly isStamped: boolean;
   /** A view of the decoded buffer, not a copy. */
   readonly body: Buffer;
 }
@@ -55,19 +57,23 @@ export class SnapshotFormatError extends StoreError {
   constructor(format: number) {
     super(
       "UNKNOWN_FORMAT",
-      `the snapshot has format ${format}, this version reads ${SNAPSHOT_FORMAT}: it was written by a newer version`,
+      `the snapshot has format ${format}, this version reads ${STAMPED_FORMAT}: it was written by a newer version`,
     );
   }
 }
 
-export function encodeChunk(kind: ChunkKind, number: number, body: Buffer): Buffer {
+export function encodeChunk(kind: ChunkKind, number: number, body: Buffer, isStamped = false): Buffer {
   const chunk = Buffer.allocUnsafe(CHUNK_HEADER_BYTES + body.length);
   chunk.set(body, CHUNK_HEADER_BYTES);
-  return seal(kind, number, chunk);
+  return seal(kind, number, chunk, isStamped);
 }
 
 /** Encodes a chunk of records. Each has a key length and a value length (4 bytes each), then the key and the value. */
-export function encodeRecords(number: number, records: readonly (readonly [Buffer, Buffer])[]): Buffer {
+export function encodeRecords(
+  number: number,
+  records: readonly (readonly [Buffer, Buffer])[],
+  isStamped = false,
+): Buffer {
   let bytes = CHUNK_HEADER_BYTES;
   for (const [key, value] of records) bytes += RECORD_HEADER_BYTES + key.length + value.length;
   const chunk = Buffer.allocUnsafe(bytes);
@@ -79,7 +85,7 @@ export function encodeRecords(number: number, records: readonly (readonly [Buffe
     chunk.set(value, at + RECORD_HEADER_BYTES + key.length);
     at += RECORD_HEADER_BYTES + key.length + value.length;
   }
-  return seal("records", number, chunk);
+  return seal("records", number, chunk, isStamped);
 }
 
 /**
@@ -98,12 +104,13 @@ export function decodeChunk(bytes: Buffer): Chunk {
     throw new SnapshotDamagedError(`a checksum of ${hex(bytes.readUInt32LE(4))}`, hex(crc));
   }
   const format = bytes.readUInt8(12);
-  if (format > SNAPSHOT_FORMAT) throw new SnapshotFormatError(format);
+  if (format > STAMPED_FORMAT) throw new SnapshotFormatError(format);
   const kind = KINDS[bytes.readUInt8(13) - 1];
   if (kind === undefined || format < 1) {
     throw new SnapshotDamagedError("a known kind of chunk", `kind ${bytes.readUInt8(13)}`);
   }
-  return { kind, number: bytes.readUInt32LE(16), body: bytes.subarray(CHUNK_HEADER_BYTES) };
+  const isStamped = format === STAMPED_FORMAT;
+  return { kind, number: bytes.readUInt32LE(16), isStamped, body: bytes.subarray(CHUNK_HEADER_BYTES) };
 }
 
 /** Returns the chunk length from a chunk header, or null if the magic number is wrong. */
@@ -133,10 +140,10 @@ export function eachRecord(body: Buffer, take: (key: Buffer, value: Buffer) => v
   }
 }
 
-function seal(kind: ChunkKind, number: number, chunk: Buffer): Buffer {
+function seal(kind: ChunkKind, number: number, chunk: Buffer, isStamped: boolean): Buffer {
   chunk.writeUInt32LE(MAGIC, 0);
   chunk.writeUInt32LE(chunk.length, 8);
-  chunk.writeUInt8(SNAPSHOT_FORMAT, 12);
+  chunk.writeUInt8(isStamped ? STAMPED_FORMAT : PLAIN_FORMAT, 12);
   chunk.writeUInt8(KINDS.indexOf(kind) + 1, 13);
   chunk.writeUInt16LE(0, 14);
   chunk.writeUInt32LE(number, 16);

@@ -32,6 +32,7 @@ export interface SnapshotReaderOptions {
 export class SnapshotReader {
   readonly position: Position;
   readonly #source: SnapshotRecords;
+  readonly #isStamped: boolean;
   readonly #onClosed: () => void;
   readonly #onError: (error: unknown) => unknown;
   readonly #hash = createHash("sha256");
@@ -50,6 +51,7 @@ export class SnapshotReader {
   /** At the time of the call, LevelDB must hold exactly the changes up to `position`. */
   constructor({ onClosed, onError, position, source, state }: SnapshotReaderOptions) {
     this.position = position;
+    this.#isStamped = source.isStamped;
     this.#onClosed = onClosed;
     this.#onError = onError;
     this.#source = new SnapshotRecords(source, CHUNK_BYTES_TARGET);
@@ -85,6 +87,15 @@ export class SnapshotReader {
     }
   }
 
+  /** Produces every chunk without keeping it, which verifies all records, and then closes the reader. */
+  async verify(): Promise<void> {
+    try {
+      for (let number = 0; (await this.chunk(number)) !== null; number++) this.release(number + 1);
+    } finally {
+      await this.close();
+    }
+  }
+
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -115,12 +126,12 @@ export class SnapshotReader {
     if (this.#head.length > 0) {
       const piece = this.#head.subarray(0, CHUNK_BYTES_TARGET);
       this.#head = this.#head.subarray(CHUNK_BYTES_TARGET);
-      return this.#hashed(encodeChunk("head", this.#made, piece));
+      return this.#hashed(encodeChunk("head", this.#made, piece, this.#isStamped));
     }
     const records = await this.#source.next(RECORDS_PER_CHUNK_MAX);
     if (records.length === 0) return this.#end();
     this.#records += records.length;
-    return this.#hashed(encodeRecords(this.#made, records));
+    return this.#hashed(encodeRecords(this.#made, records, this.#isStamped));
   }
 
   #hashed(chunk: Buffer): Buffer {
@@ -130,7 +141,7 @@ export class SnapshotReader {
 
   #end(): Buffer {
     this.#ended = true;
-    return encodeChunk("end", this.#made, encodeEnd(this.#records, this.#hash.digest()));
+    return encodeChunk("end", this.#made, encodeEnd(this.#records, this.#hash.digest()), this.#isStamped);
   }
 }
 

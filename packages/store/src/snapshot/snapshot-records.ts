@@ -2,7 +2,7 @@ import type { Database, DatabaseIterator } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
 import type { Position } from "../record/position.js";
-import { FOLLOWED, encodeLatest } from "../record/record.js";
+import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
 import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
@@ -27,6 +27,8 @@ export interface SnapshotSource {
   readonly inlineValueBytesMax: number;
   readonly emptyRevisions: EmptyRevisions;
   readonly position: Position;
+  /** If this is false, the stamps are left out, so that earlier releases can read the snapshot (S17). */
+  readonly isStamped: boolean;
 }
 
 /**
@@ -38,6 +40,7 @@ export class SnapshotRecords {
   readonly #audit: RecordsAudit;
   readonly #bytesMax: number;
   readonly #inlineValueBytesMax: number;
+  readonly #isStamped: boolean;
   readonly #inMemory: Iterator<Version, void, void>;
   #nextInMemory: Version | null;
   #read: SnapshotRecord[] = [];
@@ -50,6 +53,7 @@ export class SnapshotRecords {
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, database.location);
     this.#iterator = database.iterator({ ...RECORD_RANGE, reverse: false, highWaterMarkBytes: bytesMax });
     this.#bytesMax = bytesMax;
+    this.#isStamped = source.isStamped;
     this.#inMemory = memtables.immutableView();
     this.#nextInMemory = this.#inMemory.next().value ?? null;
     this.#inlineValueBytesMax = inlineValueBytesMax;
@@ -74,7 +78,7 @@ export class SnapshotRecords {
       this.#audit.add(key, record);
       // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
       if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
-      records.push(next);
+      records.push(key[0] === CHANGE && !this.#isStamped ? [key, withoutStamp(record)] : next);
       bytes += key.length + record.length;
     }
     return records;

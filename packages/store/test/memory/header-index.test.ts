@@ -11,7 +11,7 @@ import { withSeeds } from "../support/random.js";
 import { expectEqual } from "../support/equal.js";
 
 /** All of a version but its value and where that is. */
-type Header = Omit<Version, "source" | "valueStart" | "valueEnd">;
+type Header = Omit<Version, "source" | "stampFrom" | "valueStart" | "valueEnd">;
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -48,6 +48,7 @@ function versionOf(header: Header): Version {
     roots,
     bases,
     source: NO_BYTES,
+    stampFrom: -1,
     valueStart,
     valueEnd: 0,
   };
@@ -99,7 +100,7 @@ function usualHeader(i: number): Header {
   };
 }
 
-function headerOf({ source, valueStart, valueEnd, ...header }: Version): Header {
+function headerOf({ source, stampFrom, valueStart, valueEnd, ...header }: Version): Header {
   const elsewhere = valueStart === -1 && source.length > 0;
   const none = header.version === 0 && valueStart === valueEnd;
   if (!elsewhere && !none) expect.fail("a header has no value in memory");

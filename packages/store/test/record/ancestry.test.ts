@@ -12,7 +12,7 @@ function chain(count: number): Map<number, Version> {
   before.clear();
   for (let i = 1; i <= count; i++) {
     const header = Buffer.alloc(before.nextBytesMax);
-    const next = { modRevision: 3 * i, sub: 0, isPut: true, lease: 0 };
+    const next = { modRevision: 3 * i, sub: 0, isPut: true, lease: 0, stamp: null };
     const end = before.writeNext(header, 0, next, marks);
     versions.set(next.modRevision, decodeRecord("k", header.subarray(0, end), "a test"));
     before.read(header, 0);

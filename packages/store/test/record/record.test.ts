@@ -5,7 +5,7 @@ import type { Version } from "../../dist/record/version.js";
 import { withSeeds } from "../support/random.js";
 import type { Random } from "../support/random.js";
 
-type Header = Omit<Version, "key" | "source" | "valueStart" | "valueEnd">;
+type Header = Omit<Version, "key" | "source" | "stampFrom" | "valueStart" | "valueEnd">;
 
 function encode(header: Header, value: Buffer): Buffer {
   const target = Buffer.alloc(headerBytesMax(header.roots.length) + value.length);
@@ -47,7 +47,7 @@ describe("A version's record", () => {
       };
       const value = Buffer.alloc(deleted ? 0 : random.below(100), "x");
       const record = encode(header, value);
-      const { key, source, valueStart, valueEnd, ...read } = decodeRecord("k", record, "dir");
+      const { key, source, stampFrom, valueStart, valueEnd, ...read } = decodeRecord("k", record, "dir");
       expect(read).to.deep.equal(header);
       expect(key).to.equal("k");
       expect(source.subarray(valueStart, valueEnd)).to.deep.equal(value);

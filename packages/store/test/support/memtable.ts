@@ -26,7 +26,7 @@ export class TestMemtable extends Memtable {
       valueFrom: 0,
       valueTo: value.length,
     };
-    const next = { modRevision, sub: 0, isPut: true, lease: 0 };
+    const next = { modRevision, sub: 0, isPut: true, lease: 0, stamp: null };
     const address = this.changes.append(put, this.#before, next, NO_MARKS);
     const known = this.byName.get(name);
     if (known !== undefined) this.slots.move(known.slot, address);

@@ -9,6 +9,7 @@ import { Refusal, refuse } from "./refusal.js";
 import { ModelStreams, plainStream } from "./streams.js";
 import { ModelTxn, checkDeletion } from "./txn.js";
 import { ModelCalendar } from "./calendar.js";
+import { undo } from "./undo.js";
 import { DUE, increment, isDue, put } from "./writes.js";
 import type { World } from "./writes.js";
 
@@ -197,6 +198,11 @@ export class Model {
           deleted: command.keys.filter((key) => isOver(keys.get(key)?.lease) && keys.delete(key)).length,
         };
       }
+      case "undo": {
+        this.#checkRoutes(command.changes.map(({ key }) => rangeOfKey(key)));
+        const verdicts = undo(command, world, (key) => this.#lastChange(key));
+        return { kind: "undo", revision: now(), verdicts };
+      }
       case "revisionRaise":
         this.revision = Math.max(this.revision, command.revision);
         if (command.compact) this.floor = Math.max(this.floor, command.revision);
@@ -284,6 +290,12 @@ export class Model {
         this.settings = { ...this.settings, ...command.settings };
         return { kind: "settingsChange", settings: this.settings };
     }
+  }
+
+  #lastChange(key: Uint8Array): number {
+    const changes = ({ keys }: { readonly keys: ModelKeys }): boolean =>
+      keys.changes.some((change) => Buffer.compare(change.key, key) === 0);
+    return this.#past.findLast(changes)?.revision ?? 0;
   }
 
   #keepAlive(lease: number): { lease: number; ttlMs: number } {

@@ -85,6 +85,10 @@ export class ModelStreams {
     }
   }
 
+  owns(key: Uint8Array): boolean {
+    return [...this.#streams.keys()].some((name) => contains(chunkRange(Buffer.from(name, "latin1")), key));
+  }
+
   append(
     { name, records, matchSeq, fence, timestampMs: asked }: TxnAppend,
     world: StreamWorld,

@@ -1,11 +1,14 @@
 import type { DeleteResult, Range } from "@raftkv/client";
+import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
-import { withClient } from "../../connect/cluster-request.js";
+import { ownClientName, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { suggested } from "../../connect/suggestion.js";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
+import { unescapeText } from "../../input/arguments.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import type { Encoding } from "../../input/byte-text.js";
@@ -14,6 +17,7 @@ import { say, sayJson } from "../../output/output.js";
 import { flagOption } from "../../input/shared-options.js";
 import { spanOf } from "../../export/chunks.js";
 import { deleteInSteps } from "./delete-in-steps.js";
+import type { Deleted } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";
 
@@ -23,11 +27,14 @@ interface DelArguments extends ClusterOptions, KeyArguments {
   readonly valueEncoding: Encoding;
 }
 
+/** A deletion of this many keys prints the command that undoes it. */
+const LARGE_KEYS = 10;
+
 async function remove(
   context: Context,
   argv: DelArguments,
   keys: Uint8Array | Range<Uint8Array>,
-): Promise<DeleteResult<Uint8Array>> {
+): Promise<DeleteResult<Uint8Array> & Pick<Deleted, "beganAt">> {
   if (argv.inSteps) {
     if (keys instanceof Uint8Array)
       throw usageError("--in-steps needs a range: add --prefix, --from-key or END");
@@ -47,7 +54,7 @@ async function remove(
 
 async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
-  const { revision, deleted, previous = [] } = await remove(context, argv, keys);
+  const { revision, deleted, previous = [], beganAt } = await remove(context, argv, keys);
   if (deleted === 0) throw keyNotFound();
   if (argv.json) {
     const facts = { revision, deleted };
@@ -57,7 +64,24 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   const what = keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`;
   say(context, `${what}, revision ${revision}`);
   for (const kv of previous) context.out.write(keyValueLine(kv, argv));
+  const undo = deleted < LARGE_KEYS ? null : undoOf(context, argv, revision, beganAt);
+  if (undo !== null) context.err.write(`to undo this: ${visible(undo)}\n`);
   return EXIT.done;
+}
+
+/** A deletion in steps has several revisions, so it is named by its keys, its author and its time. */
+function undoOf(context: Context, argv: DelArguments, revision: number, beganAt: Date | undefined): string | null {
+  if (!argv.inSteps) return suggested(context, argv, ["kv", "undo", String(revision)]);
+  if (beganAt === undefined) return null;
+  const since = new Date(beganAt.getTime() - 1).toISOString();
+  const flags = [
+    ...(argv.prefix ? ["--prefix"] : []),
+    ...(argv.fromKey ? ["--from-key"] : []),
+    ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
+  ];
+  const by = ownClientName(context).slice(0, 64);
+  const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
+  return suggested(context, argv, ["kv", "undelete", ...flags, "--since", since, "--by", by], operands);
 }
 
 export function delCommand(parser: Argv, chosen: Chosen): Argv {

@@ -16,11 +16,18 @@ const STEP_KEYS = 2_000;
 export interface Deleted {
   readonly revision: number;
   readonly deleted: number;
+  /** The cluster's time of the first step, if the cluster records times. */
+  readonly beganAt?: Date | undefined;
+}
+
+interface Step extends Deleted {
+  readonly first: Uint8Array;
 }
 
 /** Deletes a span in key order, in many revisions. It keeps no state, so a second run continues an interrupted one. */
 export async function deleteInSteps(context: Context, argv: ClusterOptions, span: Span): Promise<Deleted> {
   let [revision, deleted, total] = [0, 0, 0];
+  let beganAt: Date | undefined;
   const progress = new Progress(context.err, {
     shownFrom: STEP_KEYS,
     format: (keys) => `deleting {bar} {percentage}% of ${keys} keys`,
@@ -31,8 +38,10 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
       await refuseStreams(client, span);
       total = await countUnlessSlow(client, span);
       for await (const step of steps(client, span)) {
+        const isFirst = deleted === 0 && step.deleted > 0;
         revision = step.revision;
         deleted += step.deleted;
+        if (isFirst) beganAt = await timeOf(client, step);
         progress.at(Math.min(deleted, total), total);
       }
     });
@@ -43,7 +52,13 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
   } finally {
     progress.end();
   }
-  return { revision, deleted };
+  return { revision, deleted, beganAt };
+}
+
+/** The time serves only a hint, so a failure to read it is ignored. */
+async function timeOf(client: Client, { first, revision }: Step): Promise<Date | undefined> {
+  const found = await client.history(first, { toRevision: revision, limit: 1 }).catch(() => null);
+  return found?.entries[0]?.time ?? undefined;
 }
 
 /** The cluster would refuse the step that reaches a stream, but only after the earlier keys are gone. */
@@ -65,7 +80,7 @@ async function countUnlessSlow(client: Client, span: Span): Promise<number> {
   }
 }
 
-async function* steps(client: Client, span: Span): AsyncGenerator<Deleted, void, undefined> {
+async function* steps(client: Client, span: Span): AsyncGenerator<Step, void, undefined> {
   let limit = STEP_KEYS;
   for (let start: Uint8Array | null = span.start; start !== null;) {
     const rest: Span = { start, end: span.end };
@@ -73,7 +88,7 @@ async function* steps(client: Client, span: Span): AsyncGenerator<Deleted, void,
     const { entries } = await client.getRange<Uint8Array>(rest, { limit: limit + 1, keysOnly: true });
     const next: Uint8Array | null = entries[limit]?.key ?? null;
     try {
-      yield await client.delete({ start, end: next ?? span.end });
+      yield { ...(await client.delete({ start, end: next ?? span.end })), first: entries[0]?.key ?? start };
       start = next;
     } catch (error) {
       // The cluster may have a lower limit, or other clients have added keys since the read.

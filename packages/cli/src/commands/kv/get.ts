@@ -5,7 +5,7 @@ import type { Chosen } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import { keyValueJson } from "../../export/key-value-text.js";
-import { wholeNumber } from "../../input/numbers.js";
+import { readPointOf, revisionOf } from "../../connect/read-point.js";
 import { sayBytes, sayJson } from "../../output/output.js";
 import { clusterOptions } from "../../input/shared-options.js";
 import { KEY, encodingOptions, readOptions } from "./options.js";
@@ -23,13 +23,14 @@ export function getCommand(parser: Argv, chosen: Chosen): Argv {
         .example("$0 kv get greeting", "a newline is added only on a terminal")
         .example("$0 kv get photo > photo.jpg", "save the value to a file")
         .example("$0 kv get greeting --revision 7", "the value at revision 7")
+        .example("$0 kv get greeting --at 10m", "the value ten minutes ago")
         .example("$0 kv get greeting --json", "include the revisions and the version"),
     chosen.runs(async (context, argv) => {
       const key = argumentBytes("KEY", argv.key, argv.keyEncoding);
-      const revision = argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1);
+      const point = readPointOf(argv);
       const { consistency } = argv;
-      const found = await withClient(context, argv, (client, timeoutMs) =>
-        client.get(key, { consistency, revision, timeoutMs }),
+      const found = await withClient(context, argv, async (client, timeoutMs) =>
+        client.get(key, { consistency, revision: await revisionOf(context, client, point), timeoutMs }),
       );
       if (found === null) throw keyNotFound();
       if (argv.json) sayJson(context, keyValueJson(found));

@@ -1,7 +1,8 @@
 import type { Argv } from "yargs";
+import { readPointOptions } from "../../connect/read-point.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { keyRangeOptions } from "../../input/key-arguments.js";
-import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
+import { clusterOptions, encodingOption, flagOption } from "../../input/shared-options.js";
 
 export const KEY = { type: "string", demandOption: true, describe: "the key (any bytes)" } as const;
 export const END = {
@@ -22,7 +23,7 @@ export function encodingOptions<T>(parser: Argv<T>) {
 }
 
 export function readOptions<T>(parser: Argv<T>) {
-  return parser.option("revision", textOption("read at this revision", "the latest")).option("consistency", {
+  return readPointOptions(parser).option("consistency", {
     choices: ["linearizable", "serializable"],
     requiresArg: true,
     default: "linearizable",

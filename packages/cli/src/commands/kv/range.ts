@@ -3,6 +3,8 @@ import type { Argv } from "yargs";
 import { encodedBytes, shownBytes } from "../../input/byte-text.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { readPointOf, revisionOf } from "../../connect/read-point.js";
+import type { ReadPointArguments } from "../../connect/read-point.js";
 import type { Chosen, Context, Output } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
@@ -17,14 +19,13 @@ import { flagOption, textOption } from "../../input/shared-options.js";
 import { countOrdinary, ordinaryPages, spanOf, streamsIn } from "../../export/chunks.js";
 import { CHUNKS, rangeOptions, readOptions } from "./options.js";
 
-interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings {
+interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings, ReadPointArguments {
   readonly key: string | undefined;
   readonly limit: string | undefined;
   readonly order: "ascending" | "descending";
   readonly keysOnly: boolean;
   readonly countOnly: boolean;
   readonly chunks: boolean;
-  readonly revision: string | undefined;
   readonly consistency: "linearizable" | "serializable";
 }
 
@@ -32,7 +33,8 @@ interface RangeArguments extends ClusterOptions, Omit<KeyArguments, "key">, Enco
 const TABLE_ROWS = 1000;
 const PAGE_KEYS = 1000;
 
-function range(argv: RangeArguments) {
+/** Returns the selected keys, which are all keys if KEY is omitted. */
+export function range(argv: Omit<KeyArguments, "key"> & { readonly key: string | undefined }) {
   const { key } = argv;
   if (key !== undefined) return keyRangeOf({ ...argv, key });
   if (argv.prefix || argv.fromKey) throw usageError("KEY is missing: --prefix and --from-key require it");
@@ -101,10 +103,10 @@ async function rangeAction(context: Context, argv: RangeArguments): Promise<Exit
     keysOnly: argv.keysOnly,
     consistency: argv.consistency,
     limit: argv.limit === undefined ? 0 : wholeNumber("--limit", argv.limit, 1),
-    revision: argv.revision === undefined ? 0 : wholeNumber("--revision", argv.revision, 1),
   };
-  await withClient(context, argv, (client, timeoutMs) =>
-    read(context, client, { ...options, timeoutMs }, argv),
+  const point = readPointOf(argv);
+  await withClient(context, argv, async (client, timeoutMs) =>
+    read(context, client, { ...options, revision: await revisionOf(context, client, point), timeoutMs }, argv),
   );
   return EXIT.done;
 }

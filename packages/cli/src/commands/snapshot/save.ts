@@ -109,7 +109,7 @@ async function ask(
 ): Promise<IncomingMessage | string> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), timeoutMs);
-  const page = { path: `/v1/snapshot?consistency=${consistency}`, headers: headersOf(login) };
+  const page = { path: `/v1/snapshot?consistency=${consistency}&stamps=true`, headers: headersOf(login) };
   try {
     const response = await requestAlong(route, tls, { ...page, signal: late.signal });
     return response.statusCode === 200 ? response : refusal(response);

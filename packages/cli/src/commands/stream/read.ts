@@ -11,7 +11,7 @@ import { wholeNumber } from "../../input/numbers.js";
 import { sayChunk } from "../../output/output.js";
 import { endWithReader } from "../../output/reader-gone.js";
 import { encodingOption, flagOption, textOption } from "../../input/shared-options.js";
-import { parseMoment } from "./moment.js";
+import { parseMoment } from "../../input/moment.js";
 import { nonEmptyText, streamOptions } from "./options.js";
 import type { StreamArguments } from "./options.js";
 

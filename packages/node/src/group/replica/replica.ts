@@ -113,9 +113,9 @@ export class Replica {
     return logIndex((await this.#intactStore().checkpoint(whenDurable)).index);
   }
 
-  async openSnapshot(): Promise<SnapshotReader> {
+  async openSnapshot(withStamps = true): Promise<SnapshotReader> {
     await this.#exchanging;
-    return this.#intactStore().openSnapshot();
+    return this.#intactStore().openSnapshot({ withStamps });
   }
 
   /** Marks the store as failed, when code outside the store has detected the damage. */

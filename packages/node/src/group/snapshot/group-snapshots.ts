@@ -199,12 +199,17 @@ export class GroupSnapshots {
    * @param isAllowed is called once the snapshot is open. If it resolves to false, the caller must report the error.
    * @throws {StoreError} if the snapshot cannot be opened.
    */
-  async save(about: SnapshotAbout, take: TakePiece, isAllowed: () => Promise<boolean>): Promise<boolean> {
+  async save(
+    about: SnapshotAbout,
+    take: TakePiece,
+    isAllowed: () => Promise<boolean>,
+    withStamps: boolean,
+  ): Promise<boolean> {
     const { logger, replica, savesMax } = this.#options;
     if (this.#saving >= savesMax) return false;
     this.#saving += 1;
     try {
-      const reader = await replica.openSnapshot();
+      const reader = await replica.openSnapshot(withStamps);
       let goesOn = false;
       try {
         goesOn = await isAllowed();

@@ -24,6 +24,7 @@ import type {
   LeaseListRequest,
   LeaseTimeToLiveRequest,
   Limits,
+  PastRequest,
   RangeRequest,
   RangeSelection,
   TxnRequest,
@@ -45,6 +46,7 @@ import type { Requester } from "../requester.js";
 import { HeldRevisions } from "./held-revisions.js";
 import { listingReply } from "./listings.js";
 import type { ListingRequest } from "./listings.js";
+import { pastReply } from "./past.js";
 
 /** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 const RANGE_REPLY_BYTES = 1024 * 1024;
@@ -59,6 +61,7 @@ export type ReadOperation =
   | LeaseListRequest
   | CatalogRequest
   | AuthQueryRequest
+  | PastRequest
   | ListingRequest;
 
 type Answer = WireReply | RequestRefusal;
@@ -124,6 +127,10 @@ export class Reads {
         return request.past === undefined
           ? listingReply(request, data, requester.login, context)
           : this.#pastExpiry(requestId, request.past, requester, data, context);
+      case Op.history:
+      case Op.revisionAt:
+      case Op.undoCheck:
+        return pastReply(request, data, requester.login);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
         if ("code" in view) return view;

@@ -1,5 +1,5 @@
 import { NO_SESSION, encodedSize } from "@raftkv/fsm";
-import type { Command, CommandResult, Envelope } from "@raftkv/fsm";
+import type { ClientRef, Command, CommandResult, Envelope } from "@raftkv/fsm";
 import { Op, ProtocolError, decodeNodeFrame, encodeReplies } from "@raftkv/protocol";
 import type { Reply, WireReply, WireRequest } from "@raftkv/protocol";
 import { refusalReply } from "../refusals.js";
@@ -18,16 +18,18 @@ export interface Caller {
 }
 
 /** Returns the envelope of a forwarded write. `place` is the write's position in the forwarding member's session. */
-export function forwardedEnvelope(user: number, place: Envelope = NO_SESSION): Envelope {
-  if (user === 0) return place;
-  const { session, number, answeredBelow, predecessor } = place;
-  return { session, number, answeredBelow, predecessor, user, isForwarded: true };
+export function forwardedEnvelope(
+  { client = 0, user = 0 }: Pick<Envelope, "client" | "user">,
+  { session, number, answeredBelow, predecessor }: Envelope = NO_SESSION,
+): Envelope {
+  return { session, number, answeredBelow, predecessor, user, isForwarded: user !== 0, client };
 }
 
 interface CallOrigin {
   readonly caller: Caller;
   /** The user's number. Absent or 0 for an anonymous client. */
   readonly user?: number;
+  readonly client?: ClientRef;
   readonly expiresAtMs: number;
 }
 
@@ -35,6 +37,7 @@ interface CallOrigin {
 abstract class LeaderCall {
   readonly caller: Caller;
   readonly user: number;
+  readonly client: ClientRef;
   /** The deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
   /** The id of the copy in flight, the leader that it was sent to, and that leader's term. */
@@ -44,8 +47,9 @@ abstract class LeaderCall {
   /** True if an earlier copy may have taken effect, whatever happens to later copies (C1). */
   mayBeDone = false;
 
-  constructor({ caller, user = 0, expiresAtMs }: CallOrigin) {
+  constructor({ caller, user = 0, client = 0, expiresAtMs }: CallOrigin) {
     this.user = user;
+    this.client = client;
     this.caller = caller;
     this.expiresAtMs = expiresAtMs;
   }
@@ -77,7 +81,7 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
   constructor(command: Command, from: CallOrigin & { answer: WriteAnswer; account?: WriteAccount }) {
     super(from);
     this.command = command;
-    this.commandBytes = encodedSize(command, forwardedEnvelope(this.user));
+    this.commandBytes = encodedSize(command, forwardedEnvelope(this));
     this.bytes = entryBytes(this.commandBytes);
     this.#answer = from.answer;
     this.#account = from.account ?? null;

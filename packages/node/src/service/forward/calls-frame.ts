@@ -29,7 +29,7 @@ export function callsFrame(
     writer.varint(call.number);
     writer.varint(leftMs(call, nowMs));
     writer.varint(call.commandBytes);
-    encodeInto(call.command, forwardedEnvelope(call.user), 0, writes, writer.at);
+    encodeInto(call.command, forwardedEnvelope(call), 0, writes, writer.at);
     writer.at += call.commandBytes;
   }
   // The fields are listed because in Node.js 20, `...head` would create a hidden class on every call. That cost 5% of a

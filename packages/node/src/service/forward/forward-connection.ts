@@ -58,12 +58,7 @@ export class ForwardConnection implements ForwardingMember {
       if (number !== 0 && session === 0) reader.fail(`write ${id} has a number and no session`);
       const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
       if (decoded !== null)
-        this.#handler.write(
-          id,
-          decoded.command,
-          forwardedEnvelope(decoded.envelope.user ?? 0, place),
-          expiresAtMs,
-        );
+        this.#handler.write(id, decoded.command, forwardedEnvelope(decoded.envelope, place), expiresAtMs);
     }
     for (const [at, frame] of requests.entries()) this.#handler.serve(frame, users[at] ?? 0);
   }

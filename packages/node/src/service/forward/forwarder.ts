@@ -325,7 +325,7 @@ export class Forwarder {
     const { command, expiresAtMs, id, number, session } = call;
     const answeredBelow = this.#session?.answeredBelow ?? 0;
     const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
-    this.#ownHandler.write(id, command, forwardedEnvelope(call.user, place), expiresAtMs);
+    this.#ownHandler.write(id, command, forwardedEnvelope(call, place), expiresAtMs);
   }
 
   #sendAll(calls: readonly Call[], lane: LeaderLane, nowMs: number): void {

@@ -10,6 +10,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "put":
     case "increment":
     case "append":
+    case "undo":
     case "leaseGrant":
     case "catalogChange":
     case "settingsChange":

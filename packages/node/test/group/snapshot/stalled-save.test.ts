@@ -54,6 +54,22 @@ describe("a snapshot that is being saved (C7)", () => {
     expect(responses.map(({ outcome }) => outcome)).to.deep.equal(["whole", "cut"]);
   });
 
+  it("reads nothing for a client that has reset its stream before the first piece", async () => {
+    let chunks = 0;
+    const reader = {
+      chunk: () => Promise.resolve((chunks += 1) > 3 ? null : Buffer.alloc(20)),
+      release: () => undefined,
+      close: () => Promise.resolve(),
+    } as unknown as SnapshotReader;
+    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
+    const response = Object.assign(new WindowedResponse(1), { destroyed: true, write: () => true });
+    await save(
+      { about: {} as SnapshotAbout, reader, bandwidth, idleMs: 4 },
+      response as unknown as ServerResponse,
+    );
+    expect(chunks).to.equal(0);
+  });
+
   it("is not cut because the node itself stood still for longer than the receiver may be idle", async () => {
     const reader = {
       chunk: (number: number) => {

@@ -1,0 +1,132 @@
+import type { Author, Client, HistoryEntry } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { readPointOf, readPointOptions, revisionOf } from "../../connect/read-point.js";
+import type { ReadPointArguments } from "../../connect/read-point.js";
+import { suggested } from "../../connect/suggestion.js";
+import type { Encodings } from "../../export/key-value-text.js";
+import { argumentBytes, shownBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+import { parsePastMoment, shownMoment } from "../../input/moment.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
+import { bytesFields, sayJson, sayTable } from "../../output/output.js";
+import { rangeOptions } from "./options.js";
+import { range } from "./range.js";
+
+interface HistoryArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings, ReadPointArguments {
+  readonly key: string | undefined;
+  readonly since: string | undefined;
+  readonly limit: string | undefined;
+  readonly deleted: boolean;
+}
+
+type Entry = HistoryEntry<Uint8Array>;
+
+const DEFAULT_LIMIT = 30;
+const LIMIT_MAX = 1_000;
+const KEYS_NAMED = 3;
+const SHOWN_CHARACTERS = 60;
+const OWN_AUTHORS = { expiry: "(expiry)", leaseExpiry: "(lease expiry)", streamUpkeep: "(stream trim)", hidden: "(another user)" };
+
+function authorText(author: Author | null): string | null {
+  if (author === null) return null;
+  if (author.kind !== "client") return OWN_AUTHORS[author.kind];
+  const client = [author.client, author.address].filter(Boolean).join(", ") || "unknown client";
+  return author.user === null ? client : `${author.user} (${client})`;
+}
+
+function shortened(bytes: Uint8Array, encoding: Encoding): string {
+  const characters = Array.from(shownBytes(bytes, encoding).slice(0, 4 * SHOWN_CHARACTERS));
+  return characters.slice(0, SHOWN_CHARACTERS).join("") + (characters.length > SHOWN_CHARACTERS ? "…" : "");
+}
+
+/** Names the first of `count` keys. */
+export function someKeys(keys: readonly Uint8Array[], count: number, encoding: Encoding): string {
+  const named = keys.slice(0, KEYS_NAMED).map((key) => shortened(key, encoding));
+  return [...named, ...(count > named.length ? ["…"] : [])].join(", ");
+}
+
+function changeText({ deletes, keys, puts }: Entry, encoding: Encoding): string {
+  const named = someKeys(keys, puts + deletes, encoding);
+  if (puts + deletes === 1) return `${puts === 1 ? "put" : "deleted"} ${named}`;
+  const parts = [puts > 0 && `put ${counted(puts, "key")}`, deletes > 0 && `deleted ${counted(deletes, "key")}`];
+  return `${parts.filter(Boolean).join(", ")}: ${named}`;
+}
+
+/** A key's oldest version may be from below the compaction floor, and is then read at the floor. */
+async function versionText(client: Client, key: Uint8Array, { deletes, revision }: Entry, encoding: Encoding): Promise<string> {
+  if (deletes > 0) return "deleted";
+  const found = await client.get(key, { revision }).catch((error: unknown) => {
+    const { code, floor } = error as { code?: unknown; floor: number };
+    if (code === "COMPACTED") return client.get(key, { revision: floor });
+    throw error;
+  });
+  return found?.modRevision === revision ? `put ${shortened(found.value, encoding)}` : "put";
+}
+
+async function history(context: Context, argv: HistoryArguments): Promise<ExitCode> {
+  const keys = range(argv);
+  const isOneKey = argv.key !== undefined && !argv.prefix && !argv.fromKey && argv.end === undefined;
+  const key = isOneKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
+  const point = readPointOf(argv);
+  const limit = argv.limit === undefined ? DEFAULT_LIMIT : wholeNumber("--limit", argv.limit, 1);
+  if (limit > LIMIT_MAX) throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
+  const since = argv.since === undefined ? {} : { since: parsePastMoment("--since", argv.since) };
+  const tell = (line: string): void => void context.err.write(`${line}\n`);
+  if (since.since !== undefined) tell(`since ${shownMoment(since.since)}`);
+  const { changes, entries, isComplete, more } = await withClient(context, argv, async (client) => {
+    const toRevision = await revisionOf(context, client, point);
+    const found = await client.history<Uint8Array>(keys, { ...since, toRevision, limit, deleted: argv.deleted });
+    const texts: string[] = [];
+    for (const entry of argv.json ? [] : found.entries)
+      texts.push(key === null ? changeText(entry, argv.keyEncoding) : await versionText(client, key, entry, argv.valueEncoding));
+    return { ...found, changes: texts };
+  });
+  const lost = "older changes were compacted, or have no time";
+  if (entries.length === 0) {
+    const hints = [...(key === null ? [] : ["--prefix lists the keys that start with KEY"]), ...(isComplete ? [] : [lost])];
+    throw new CliError("KEY_NOT_FOUND", EXIT.negative, ["no changes found", ...hints].join("; "));
+  }
+  if (argv.json) {
+    const shown = entries.map((entry) => ({ ...entry, keys: entry.keys.map((one) => bytesFields("key", one)) }));
+    sayJson(context, { entries: shown, more, isComplete });
+    return EXIT.done;
+  }
+  const rows = entries.map(({ author, isTimeApproximate, revision, time }, at) => [
+    revision,
+    time === null ? null : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`,
+    authorText(author),
+    changes[at],
+  ]);
+  await sayTable(context, ["revision", "time", "author", "change"], rows);
+  const older = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
+  if (more) tell(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
+  else if (!isComplete) tell(lost);
+  if (entries.some(({ deletes }) => deletes > 0))
+    tell(`to revert a revision: ${suggested(context, argv, ["kv", "undo", "REVISION"])}`);
+  return EXIT.done;
+}
+
+export function historyCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "history [key] [end]",
+    "show who changed keys, and when",
+    (command) =>
+      readPointOptions(rangeOptions(command, "the time limit for each page"), "list the changes up to")
+        .positional("key", { type: "string", describe: "a key, or the start of a range; omit it for all keys" })
+        .option("since", textOption("list the changes after this time: 2h, 09:41"))
+        .option("deleted", flagOption("list only the deletions of keys that are still deleted"))
+        .option("limit", textOption("the maximum number of revisions", String(DEFAULT_LIMIT)))
+        .example("$0 kv history orders/17", "the versions of one key, across deletions")
+        .example("$0 kv history orders/ --prefix --deleted", "who deleted the missing orders")
+        .example("$0 kv history --since 10m", "the changes of the last ten minutes"),
+    chosen.runs(history),
+  );
+}

@@ -1,0 +1,175 @@
+import type { Client, SkipReason, UndoOptions, UndoResult } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../../base/context.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { shownBytes, textArgument } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { keysOf } from "../../input/key-arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+import { parsePastMoment, shownMoment } from "../../input/moment.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
+import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
+import { Progress, throttled } from "../../output/progress-lines.js";
+import { someKeys } from "./history.js";
+import { rangeOptions } from "./options.js";
+
+interface RevertArguments extends ClusterOptions {
+  readonly partial: boolean;
+  readonly dryRun: boolean;
+  readonly keyEncoding: Encoding;
+}
+
+interface UndeleteArguments extends RevertArguments, KeyArguments {
+  readonly since: string | undefined;
+  readonly until: string | undefined;
+  readonly by: string | undefined;
+}
+
+type Result = UndoResult<Uint8Array>;
+type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
+
+const STEP_TIMEOUT = "the time limit for each step";
+const PROGRESS_FROM_KEYS = 5_000;
+const REASONS: Readonly<Record<SkipReason, string>> = {
+  changed: "it has changed since",
+  expired: "its time to live is over",
+  lease: "it belongs to a lease",
+  stream: "it belongs to a stream",
+  queue: "it belongs to a queue",
+  compacted: "its history was compacted",
+  denied: "this user may not write it",
+};
+
+/** Returns the result also if keys are in the way, because they are listed before the error. */
+async function run(context: Context, argv: RevertArguments, revert: Revert): Promise<Result> {
+  let done = 0;
+  const tell = throttled((line) => void context.err.write(`${line}\n`));
+  const progress = new Progress(context.err, {
+    shownFrom: PROGRESS_FROM_KEYS,
+    format: (total) => `reverting {bar} {percentage}% of ${total} keys`,
+    line: (percent) => `reverted ${counted(done, "key")}, ${percent}%`,
+  });
+  const onProgress: UndoOptions["onProgress"] = (now) => {
+    ({ done } = now);
+    if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
+    else progress.at(done, now.total);
+  };
+  try {
+    return await withClient(context, argv, (client) =>
+      revert(client, { partial: argv.partial, dryRun: argv.dryRun, onProgress }).catch((error: unknown) => {
+        const { code, result } = error as { code?: unknown; result: Result };
+        if (code === "UNDO_CONFLICT") return result;
+        throw error;
+      }),
+    );
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
+    if (!isBegun && (error.code !== "COMPACTED" || error.message.includes("backup"))) throw error;
+    const advice = isBegun
+      ? "some keys may be reverted already, and the same command reverts the rest"
+      : "export the keys from a restored backup, and use `import --if-absent`";
+    throw new CliError(error.code, error.exitCode, `${error.message}; ${advice}`);
+  } finally {
+    progress.end();
+  }
+}
+
+/** @param nothing the message if no key was selected. */
+async function report(context: Context, argv: RevertArguments, result: Result, nothing: string): Promise<ExitCode> {
+  const { keys, restored, revisions, skipped, unchanged } = result;
+  if (restored + unchanged + skipped.length === 0) throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
+  const isConflict = skipped.length > 0 && !argv.partial;
+  if (argv.json) {
+    const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
+    sayJson(context, { restored, unchanged, revisions, skipped: listed });
+  } else {
+    for (const { key, reason } of skipped)
+      await sayChunk(context, `${isConflict ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`);
+    const named = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
+    const parts = [
+      `${argv.dryRun ? "would revert" : "reverted"} ${counted(restored, "key")}${named}`,
+      unchanged > 0 && `${unchanged} needed no change`,
+      skipped.length > 0 && `${skipped.length} skipped`,
+      revisions.length === 1 && `revision ${revisions[0]}`,
+    ];
+    if (!isConflict || restored > 0) say(context, parts.filter(Boolean).join(", "));
+  }
+  if (!isConflict) return EXIT.done;
+  const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
+  const message = `${counted(skipped.length, "key")} cannot be reverted, so ${outcome}: --partial reverts the others`;
+  throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
+}
+
+async function undo(context: Context, argv: RevertArguments & { readonly revision: string }): Promise<ExitCode> {
+  const revision = wholeNumber("REVISION", argv.revision, 1);
+  const result = await run(context, argv, (client, options) => client.undo(revision, options));
+  return report(context, argv, result, `revision ${revision} changed no key that this user may read`);
+}
+
+async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {
+  const keys = keysOf(argv);
+  const isOneKey = keys instanceof Uint8Array;
+  if (argv.since === undefined && !isOneKey)
+    throw usageError("a range needs --since, or old deletions would return too: `kv history --deleted` shows their times");
+  const selection: { since?: Date; until?: Date; by?: string } = {};
+  for (const name of ["since", "until"] as const) {
+    const text = argv[name];
+    if (text === undefined) continue;
+    const moment = parsePastMoment(`--${name}`, text);
+    context.err.write(`${name} ${shownMoment(moment)}\n`);
+    // The history prints whole seconds, and a time copied from there must include its own change.
+    if (name === "until" && moment.getMilliseconds() === 0) moment.setMilliseconds(999);
+    selection[name] = moment;
+  }
+  if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
+  const result = await run(context, argv, (client, options) =>
+    client.undelete<Uint8Array>(keys, { ...options, ...selection }),
+  );
+  const hint = isOneKey ? "--prefix selects the keys that start with KEY" : "`kv history --deleted` lists all deletions";
+  return report(context, argv, result, `no such deletion by a client is in the history; ${hint}`);
+}
+
+function revertOptions<T>(parser: Argv<T>) {
+  return parser
+    .option("partial", flagOption("revert the other keys even if some must be skipped"))
+    .option("dry-run", flagOption("only check what would happen"))
+    .epilogue(
+      "A key that has changed since is never touched, and times to live keep their end. More than 1,000 keys take " +
+        "several steps. After an interruption, run the same command again.",
+    );
+}
+
+export function undoCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "undo <revision>",
+    "revert the changes of one revision",
+    (command) =>
+      revertOptions(clusterOptions(command, STEP_TIMEOUT))
+        .positional("revision", { type: "string", demandOption: true, describe: "as `kv history` shows it" })
+        .option("key-encoding", encodingOption("keys"))
+        .example("$0 kv undo 8812", "writes nothing if a key must be skipped")
+        .example("$0 kv undo 8812 --partial", "lists the keys that it skips"),
+    chosen.runs(undo),
+  );
+}
+
+export function undeleteCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "undelete <key> [end]",
+    "bring back keys that clients have deleted",
+    (command) =>
+      revertOptions(rangeOptions(command, STEP_TIMEOUT))
+        .option("since", textOption("only deletions after this time: 2h, 09:41; required for a range"))
+        .option("until", textOption("only deletions up to this time"))
+        .option("by", textOption("only deletions by this user, client name or address"))
+        .example("$0 kv undelete orders/17", "one key")
+        .example("$0 kv undelete orders/ --prefix --since 2h --by ann", "what ann has deleted in two hours"),
+    chosen.runs(undelete),
+  );
+}

@@ -1,0 +1,42 @@
+// The options `--revision` and `--at`, which name the state that a command reads.
+import type { Client } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { Output } from "../base/context.js";
+import { usageError } from "../base/errors.js";
+import { parsePastMoment, shownMoment } from "../input/moment.js";
+import { wholeNumber } from "../input/numbers.js";
+import { textOption } from "../input/shared-options.js";
+
+export interface ReadPointArguments {
+  readonly revision: string | undefined;
+  readonly at: string | undefined;
+}
+
+/** A revision, 0 for the latest, or a time. */
+export type ReadPoint = number | Date;
+
+export function readPointOptions<T>(parser: Argv<T>, verb = "read at", otherwise = "the latest") {
+  return parser
+    .option("revision", textOption(`${verb} this revision`, otherwise))
+    .option("at", textOption(`${verb} this time: 10m, 09:41, 2026-01-31T09:41Z`));
+}
+
+/** @throws {CliError} USAGE. */
+export function readPointOf({ at, revision }: ReadPointArguments): ReadPoint {
+  if (at === undefined) return revision === undefined ? 0 : wholeNumber("--revision", revision, 1);
+  if (revision !== undefined) throw usageError("--at and --revision cannot be used together");
+  return parsePastMoment("--at", at);
+}
+
+/** Returns the revision, and says on standard error which moment a time was taken for. */
+export async function revisionOf(output: Output, client: Client, point: ReadPoint): Promise<number> {
+  if (typeof point === "number") return point;
+  output.err.write(`at ${shownMoment(point)}`);
+  try {
+    const revision = await client.revisionAt(point);
+    output.err.write(`, revision ${revision}`);
+    return revision;
+  } finally {
+    output.err.write("\n");
+  }
+}

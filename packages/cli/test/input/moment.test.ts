@@ -1,0 +1,45 @@
+import { expect } from "chai";
+import { parseMoment, shownMoment } from "../../dist/input/moment.js";
+
+const NOW = Date.parse("2026-03-29T10:00:00Z");
+
+describe("a time as people type it", () => {
+  const zone = process.env["TZ"];
+  // On this day the clocks there went from +01:00 to +02:00.
+  before(() => (process.env["TZ"] = "Europe/Berlin"));
+  after(() => (zone === undefined ? delete process.env["TZ"] : (process.env["TZ"] = zone)));
+
+  const MEANT = {
+    now: "03-29T10:00",
+    "10m": "03-29T09:50",
+    "10 min ago": "03-29T09:50",
+    "1 hour 30 minutes ago": "03-29T08:30",
+    "2 days": "03-27T10:00",
+    "09:41": "03-29T07:41",
+    "9:41": "03-29T07:41",
+    "13:00": "03-28T12:00",
+    "9:41 PM": "03-28T20:41",
+    "12am": "03-28T23:00",
+    "09:41Z": "03-29T09:41",
+    "23:30 -11:00": "03-28T10:30",
+    "09:41 UTC+01": "03-29T08:41",
+    "yesterday 09:41": "03-28T08:41",
+    today: "03-28T23:00",
+    "2026-03-01 9:41": "03-01T08:41",
+    "2026-03-01 09:41:00 +05:30": "03-01T04:11",
+  };
+  for (const [text, meant] of Object.entries(MEANT))
+    it(`takes "${text}" for ${meant} UTC`, () => {
+      expect(new Date(parseMoment("--at", text, NOW)).toISOString()).to.equal(`2026-${meant}:00.000Z`);
+    });
+
+  it("refuses what could mean several things, or nothing", () => {
+    for (const text of ["", "9", "25:00", "09:61", "13pm", "09:41 CET", "09:41+99", "01/02/2026", "2 months"])
+      expect(() => parseMoment("--at", text, NOW), text).to.throw("but must be a time ago");
+  });
+
+  it("is printed in a form that means the same", () => {
+    expect(shownMoment(new Date(NOW))).to.equal("2026-03-29 12:00:00 +02:00");
+    expect(parseMoment("--at", shownMoment(new Date(NOW)), 0)).to.equal(NOW);
+  });
+});

@@ -1,0 +1,30 @@
+import { Op, historyRequest, revisionAtRequest, undoCheckRequest, undoRequest } from "@raftkv/protocol";
+import type { HistoryQuery, KeyRange, Undo, UndoQuery } from "@raftkv/protocol";
+import { rangeFault } from "./call.js";
+import type { Call } from "./call.js";
+import { fieldsOf, rareCall } from "./rare-calls.js";
+
+function pastCall(op: Op, range: KeyRange | null, toWire: Call["toWire"]): Call {
+  const call = rareCall(op, op === Op.undo, (id, ms) => toWire(id, ms, 0), fieldsOf);
+  return {
+    ...call,
+    isOfVersion5: true,
+    fault: (limits) => (range === null ? null : rangeFault(range, limits)),
+  };
+}
+
+export function historyCall(query: HistoryQuery): Call {
+  return pastCall(Op.history, query.range, (id, ms) => historyRequest(id, ms, query));
+}
+
+export function revisionAtCall(timeMs: number): Call {
+  return pastCall(Op.revisionAt, null, (id, ms) => revisionAtRequest(id, ms, timeMs));
+}
+
+export function undoCheckCall(query: UndoQuery): Call {
+  return pastCall(Op.undoCheck, query.range, (id, ms) => undoCheckRequest(id, ms, query));
+}
+
+export function undoCall(undo: Undo): Call {
+  return pastCall(Op.undo, null, (id, ms) => undoRequest(id, ms, undo));
+}

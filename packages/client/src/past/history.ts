@@ -1,0 +1,36 @@
+import type { HistoryPage, HistoryQuery, RevisionSummary } from "@raftkv/protocol";
+
+/** A summary names this many of its revision's keys. */
+export const KEYS_SHOWN = 10;
+
+/**
+ * Reads a range's history page by page, and keeps the newest `limit` revisions. The pages divide the keys, so one
+ * revision may appear in several.
+ */
+export async function readHistory(
+  read: (query: HistoryQuery) => Promise<HistoryPage>,
+  first: HistoryQuery,
+): Promise<Pick<HistoryPage, "floor" | "revisions">> {
+  let revisions: RevisionSummary[] = [];
+  for (let query = first; ;) {
+    const page = await read(query);
+    const merged = new Map(revisions.map((summary) => [summary.revision, summary]));
+    for (const summary of page.revisions)
+      merged.set(summary.revision, joined(merged.get(summary.revision), summary));
+    revisions = [...merged.values()].sort((a, b) => b.revision - a.revision).slice(0, first.limit);
+    if (page.next === null) return { floor: page.floor, revisions };
+    const fromRevision = revisions[first.limit - 1]?.revision ?? first.fromRevision;
+    query = {
+      ...first,
+      range: { ...first.range, start: page.next },
+      fromRevision,
+      toRevision: page.revision,
+    };
+  }
+}
+
+function joined(earlier: RevisionSummary | undefined, later: RevisionSummary): RevisionSummary {
+  if (earlier === undefined) return later;
+  const keys = [...earlier.keys, ...later.keys].slice(0, KEYS_SHOWN);
+  return { ...later, puts: earlier.puts + later.puts, deletes: earlier.deletes + later.deletes, keys };
+}

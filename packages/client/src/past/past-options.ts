@@ -1,0 +1,69 @@
+import { types } from "node:util";
+import { invalid } from "../base/invalid.js";
+import { OptionNames } from "../options/option-names.js";
+import type { RequestOptions } from "../options/options.js";
+import type { UndoProgress } from "./undo.js";
+
+/** A long call takes several requests, and `timeoutMs` applies to each. */
+export interface HistoryOptions extends RequestOptions {
+  /** Lists only the changes after this time. */
+  readonly since?: Date;
+  /** The newest revision to list. To get the next page, give the oldest revision of the last page minus 1. */
+  readonly toRevision?: number;
+  /** The most revisions to list, up to 1,000. The default is 100. */
+  readonly limit?: number;
+  /** Lists only the deletions of keys that are still deleted. */
+  readonly deleted?: boolean;
+}
+
+export interface UndoOptions extends RequestOptions {
+  /** Reverts the keys that can be reverted, even if others must be skipped. */
+  readonly partial?: boolean;
+  /** Only checks what would happen. */
+  readonly dryRun?: boolean;
+  readonly onProgress?: (progress: UndoProgress) => void;
+}
+
+export interface UndeleteOptions extends UndoOptions {
+  /** Reverts only the deletions after this time. A range needs it, so that old deletions do not return by mistake. */
+  readonly since?: Date;
+  /** Reverts only the deletions up to this time. */
+  readonly until?: Date;
+  /** Reverts only the deletions by this user, client name or address. */
+  readonly by?: string;
+}
+
+const REQUEST = { timeoutMs: true, signal: true } as const;
+const UNDO = { ...REQUEST, partial: true, dryRun: true, onProgress: true } as const;
+const HISTORY = { ...REQUEST, since: true, toRevision: true, limit: true, deleted: true } as const;
+
+export const HISTORY_OPTIONS = new OptionNames<HistoryOptions>(HISTORY);
+export const UNDO_OPTIONS = new OptionNames<UndoOptions>(UNDO);
+export const UNDELETE_OPTIONS = new OptionNames<UndeleteOptions>({
+  ...UNDO,
+  since: true,
+  until: true,
+  by: true,
+});
+
+/** Any unknown option of an undo is refused, because it was probably meant to spare some keys. */
+export function refuseOthers(
+  call: string,
+  { names }: { readonly names: readonly string[] },
+  options: object,
+): void {
+  for (const [name, value] of Object.entries({ ...options })) {
+    if (!names.includes(name) && value !== undefined && name !== "consistency")
+      throw invalid(`${call}() has no option "${name}": it has ${names.join(", ")}`);
+  }
+}
+
+export function toSwitch(name: string, value: boolean | undefined): boolean {
+  if (value === undefined || typeof value === "boolean") return value === true;
+  throw invalid(`${name} is of type ${typeof value}: true or false is expected`);
+}
+
+export function toTimeMs(name: string, time: Date): number {
+  if (types.isDate(time) && !Number.isNaN(time.getTime())) return Math.max(0, time.getTime());
+  throw invalid(`${name} is ${String(time)}: a valid Date is expected`);
+}

@@ -1,0 +1,135 @@
+import type {
+  CheckedChange,
+  Limits,
+  Undo,
+  UndoOutcome,
+  UndoPage,
+  UndoQuery,
+  UndoVerdict,
+} from "@raftkv/protocol";
+import type { Bytes } from "../base/bytes.js";
+import { isQueueKey } from "../queue/layout.js";
+import { KEYS_SHOWN } from "./history.js";
+
+/** One command reverts at most this many changes, and restores values of at most this size. */
+const STEP_CHANGES_MAX = 1_000;
+const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
+const STEP_KEY_BYTES_MAX = 256 * 1024;
+
+/**
+ * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
+ * a stream or queue, its history was compacted meanwhile, or the user may not write it.
+ */
+export type SkipReason = Exclude<UndoVerdict, "restore" | "done"> | "queue";
+
+export interface UndoResult<K extends Bytes = Bytes> {
+  /** The number of keys that were reverted, or that would be in a dry run. */
+  readonly restored: number;
+  /** The first ten of these keys. */
+  readonly keys: readonly K[];
+  /** The revisions that the undo made, which can be undone in turn. */
+  readonly revisions: readonly number[];
+  /** The number of keys that were in the wanted state already, for example after an interrupted undo. */
+  readonly unchanged: number;
+  readonly skipped: readonly { readonly key: K; readonly reason: SkipReason }[];
+}
+
+export interface UndoProgress {
+  /** The number of keys that have been checked. */
+  readonly checked: number;
+  /** The number of keys to revert. It is null until all keys are checked. */
+  readonly total: number | null;
+  /** How many of `total` are finished. */
+  readonly done: number;
+}
+
+/** The way to the cluster, which differs between the client and the console. */
+export interface UndoSource {
+  check(query: UndoQuery): Promise<UndoPage>;
+  write(undo: Undo): Promise<UndoOutcome>;
+  limits(): Pick<Limits, "frameBytes" | "operationsInTxn">;
+}
+
+export interface UndoMode {
+  readonly isPartial: boolean;
+  readonly isDryRun: boolean;
+  readonly onProgress: ((progress: UndoProgress) => void) | null;
+}
+
+/**
+ * Checks all selected changes, and then reverts them in atomic steps. The cluster checks each key again as it writes
+ * (F14). Unless the undo is partial, it stops before the first step that would skip a key.
+ */
+export async function runUndo(
+  source: UndoSource,
+  query: UndoQuery,
+  mode: UndoMode,
+): Promise<UndoResult<Uint8Array>> {
+  const { isDryRun, isPartial, onProgress } = mode;
+  const skipped: { key: Uint8Array; reason: SkipReason }[] = [];
+  const wanted: CheckedChange[] = [];
+  const restored: Uint8Array[] = [];
+  const revisions: number[] = [];
+  let [checked, unchanged, done] = [0, 0, 0];
+  const result = (keys: readonly Uint8Array[]): UndoResult<Uint8Array> =>
+    ({ restored: keys.length, keys: keys.slice(0, KEYS_SHOWN), revisions, unchanged, skipped });
+  for await (const { changes } of pages(source, query)) {
+    for (const change of changes) {
+      const { key, verdict } = change;
+      if (verdict === "done") unchanged += 1;
+      // A restored job could run twice, or beside its own later state (F15).
+      else if (isQueueKey(key)) skipped.push({ key, reason: "queue" });
+      else if (verdict === "restore") wanted.push(change);
+      else skipped.push({ key, reason: verdict });
+    }
+    checked += changes.length;
+    onProgress?.({ checked, total: null, done });
+  }
+  if (isDryRun) return result(wanted.map(({ key }) => key));
+  for (const changes of steps(wanted, source.limits())) {
+    if (!isPartial && skipped.length > 0) break;
+    const { revision, verdicts } = await source.write({ kind: "undo", changes, isPartial });
+    for (const [at, { key }] of changes.entries()) {
+      const verdict = verdicts[at] ?? "changed";
+      if (verdict === "done") unchanged += 1;
+      else if (verdict !== "restore") skipped.push({ key, reason: verdict });
+    }
+    if ((isPartial || skipped.length === 0) && verdicts.includes("restore")) {
+      restored.push(...changes.filter((_, at) => verdicts[at] === "restore").map(({ key }) => key));
+      revisions.push(revision);
+    }
+    done += changes.length;
+    onProgress?.({ checked, total: wanted.length, done });
+  }
+  return result(restored);
+}
+
+async function* pages(source: UndoSource, first: UndoQuery): AsyncGenerator<UndoPage, void, void> {
+  for (let query = first; ;) {
+    const page = await source.check(query);
+    yield page;
+    if (page.next === null) return;
+    query = { ...first, range: { ...first.range, start: page.next }, toRevision: page.revision };
+  }
+}
+
+function* steps(
+  changes: readonly CheckedChange[],
+  limits: ReturnType<UndoSource["limits"]>,
+): Generator<CheckedChange[]> {
+  const changesMax = Math.min(STEP_CHANGES_MAX, limits.operationsInTxn);
+  const keyBytesMax = Math.min(STEP_KEY_BYTES_MAX, limits.frameBytes / 4);
+  let [step, keyBytes, valueBytes] = [[] as CheckedChange[], 0, 0];
+  for (const change of changes) {
+    const isOver =
+      keyBytes + change.key.length > keyBytesMax || valueBytes + change.bytes > STEP_VALUE_BYTES_MAX;
+    if (step.length === changesMax || (isOver && step.length > 0)) {
+      yield step;
+      [step, keyBytes, valueBytes] = [[], 0, 0];
+    }
+    step.push(change);
+    keyBytes += change.key.length;
+    valueBytes += change.bytes;
+  }
+  if (step.length > 0) yield step;
+}

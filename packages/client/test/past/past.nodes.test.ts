@@ -1,0 +1,199 @@
+import { del, put } from "@raftkv/client";
+import type { Client, UndoProgress } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { failure } from "../support/help.js";
+import { realCluster } from "../support/real-cluster.js";
+
+const ALL = { prefix: "" };
+const EVER = new Date(0);
+const text = (key: unknown): string => Buffer.from(key as Uint8Array).toString();
+
+describe("the past of a cluster", () => {
+  const real = realCluster({ nodes: 1 });
+  let client: Client;
+  let tests = 0;
+
+  before(() =>
+    until("changes have times", async () => {
+      await real.client.put("probe", "");
+      const [last] = (await real.client.history("probe")).entries;
+      return last?.author?.client === "raftkv-client" && !last.isTimeApproximate;
+    }),
+  );
+
+  beforeEach(() => {
+    client = real.client.namespace(`${(tests += 1)}/`);
+  });
+
+  const contents = async (): Promise<string[]> =>
+    (await client.getRange(ALL)).entries.map((kv) => `${kv.key}=${kv.text()}`);
+  const fill = async (count: number, value = "v"): Promise<void> => {
+    for (let from = 0; from < count; from += 500) {
+      const puts = Array.from({ length: Math.min(500, count - from) }, (_, at) =>
+        put(`k${from + at}`, value),
+      );
+      await client
+        .txn()
+        .then(...puts)
+        .commit();
+    }
+  };
+  /** Returns a time between the cluster's last change and its next one. */
+  const between = async (): Promise<Date> => {
+    const timeOf = async (): Promise<number> => {
+      await real.client.put("probe", "");
+      return Number((await real.client.history("probe", { limit: 1 })).entries[0]?.time);
+    };
+    const first = await timeOf();
+    await until("log time has moved", async () => (await timeOf()) > first);
+    return new Date(first);
+  };
+
+  it("lists a key's versions across deletions, with the client's name and address", async () => {
+    const shop = await real.cluster.connect({ clientName: `shop ${"é".repeat(40)}` });
+    const first = await client.put("a", "1");
+    await client.put("b", "other");
+    const gone = await shop.delete(`${tests}/a`).finally(() => shop.close());
+    const again = await client.put("a", "2");
+    const { entries, more, isComplete } = await client.history("a");
+    expect(entries.map(({ revision, puts, deletes, keys }) => [revision, puts, deletes, keys])).to.deep.equal(
+      [
+        [again.revision, 1, 0, ["a"]],
+        [gone.revision, 0, 1, ["a"]],
+        [first.revision, 1, 0, ["a"]],
+      ],
+    );
+    expect(entries[1]?.author).to.deep.equal({
+      kind: "client",
+      user: null,
+      client: `shop ${"é".repeat(29)}`,
+      address: "127.0.0.1",
+    });
+    expect([more, isComplete]).to.deep.equal([false, true]);
+    const page = await client.history("a", { limit: 1, toRevision: again.revision - 1 });
+    expect([page.entries[0]?.revision, page.more]).to.deep.equal([gone.revision, true]);
+  });
+
+  it("names expiry as an author, and does not undelete what has expired", async () => {
+    await client.put("a", "1", { ttlSeconds: 0.01 });
+    await until("the key has expired", async () => (await client.get("a")) === null);
+    const [last] = (await client.history("a")).entries;
+    expect(last?.author?.kind).to.equal("expiry");
+    expect(await client.undelete("a")).to.deep.include({ restored: 0, unchanged: 0, skipped: [] });
+    const { skipped } = await client.undo(last?.revision ?? 0, { dryRun: true });
+    expect(skipped.map(({ reason }) => reason)).to.deep.equal(["expired"]);
+  });
+
+  it("maps the time of a change to its revision, and refuses a time before the first", async () => {
+    const { revision } = await client.put("a", "1");
+    const time = await between();
+    await client.put("a", "2");
+    const found = await client.revisionAt(time);
+    expect(found).to.be.at.least(revision);
+    expect((await client.get("a", { revision: found }))?.text()).to.equal("1");
+    expect((await client.history("a", { since: time })).entries).to.have.length(1);
+    expect((await failure(client.revisionAt(EVER), "COMPACTED")).message).to.contain("begin at");
+  });
+
+  it("reverts the puts, creations and deletions of a revision, keeps due times, and can be repeated", async () => {
+    await client.put("changed", "old");
+    await client.put("deleted", "old", { ttlSeconds: 3_600 });
+    const before = await client.timeToLive("deleted");
+    const { revision } = await client
+      .txn()
+      .then(put("changed", "new"), put("made", "new"), del("deleted"))
+      .commit();
+    expect(await client.undo(revision)).to.deep.include({ restored: 3, unchanged: 0, skipped: [] });
+    expect(await contents()).to.deep.equal(["changed=old", "deleted=old"]);
+    expect((await client.timeToLive("deleted"))?.remainingMs).to.be.within(1, before?.remainingMs ?? 0);
+    expect(await client.undo(revision)).to.deep.include({ restored: 0, unchanged: 3, skipped: [] });
+  });
+
+  it("writes nothing if it must skip a key, unless it may be partial", async () => {
+    const lease = await client.lease({ ttlSeconds: 600 });
+    await client.put("held", "old", { lease });
+    for (const key of ["back", "later", "queues/q/v1/job/1", "twice"]) await client.put(key, "old");
+    const { revision } = await client.delete(ALL);
+    await client.put("later", "new");
+    await client.put("twice", "new");
+    await client.delete("twice");
+    expect((await failure(client.undo(revision), "UNDO_CONFLICT")).message).to.contain("nothing was written");
+    expect(await client.undo(revision, { partial: true, dryRun: true })).to.include({ restored: 1 });
+    expect(await contents()).to.deep.equal(["later=new"]);
+    const { skipped } = await client.undo(revision, { partial: true });
+    expect(skipped.map(({ key, reason }) => `${text(key)} ${reason}`)).to.deep.equal([
+      "held lease",
+      "later changed",
+      "queues/q/v1/job/1 queue",
+      "twice changed",
+    ]);
+    expect(await contents()).to.deep.equal(["back=old", "later=new"]);
+    await lease.revoke();
+  });
+
+  it("counts and reverts a deletion that takes several pages and steps", async () => {
+    await fill(21_000);
+    const { revision } = await client.delete(ALL);
+    await client.put("k5", "new");
+    const [newest, deletion] = (await client.history(ALL, { limit: 2 })).entries;
+    expect([newest?.keys, deletion?.deletes, deletion?.keys.length]).to.deep.equal([["k5"], 21_000, 10]);
+    expect(
+      (await client.history(ALL, { deleted: true })).entries.map(({ deletes }) => deletes),
+    ).to.deep.equal([20_999]);
+    const progress: UndoProgress[] = [];
+    const result = await client.undo(revision, { partial: true, onProgress: (now) => progress.push(now) });
+    expect([result.restored, result.skipped.length, await client.count(ALL)]).to.deep.equal([
+      20_999, 1, 21_000,
+    ]);
+    expect(progress.at(-1)).to.deep.equal({ checked: 21_000, total: 20_999, done: 20_999 });
+    const again = await client.delete(ALL);
+    expect([again.deleted, (await client.undelete(ALL, { since: EVER })).restored]).to.deep.equal([
+      21_000, 21_000,
+    ]);
+  });
+
+  it("restores large values in steps that the cluster accepts", async () => {
+    for (let at = 0; at < 9; at++) await client.put(`k${at}`, Buffer.alloc(1_000_000, at));
+    expect(await client.undo((await client.delete(ALL)).revision)).to.include({ restored: 9 });
+    expect((await client.get("k8"))?.value[999_999]).to.equal(8);
+  });
+
+  it("undeletes only what the named author deleted in the named time", async () => {
+    const ann = await real.cluster.connect({ clientName: "raftkv-cli ann@laptop" });
+    await fill(4);
+    await ann.delete(`${tests}/k0`);
+    const since = await between();
+    await ann.delete(`${tests}/k1`);
+    await client.delete("k2");
+    const last = await between();
+    await ann.delete(`${tests}/k3`).finally(() => ann.close());
+    expect(await client.undelete(ALL, { since, until: last, by: "ann" })).to.include({ restored: 1 });
+    expect(await contents()).to.deep.equal(["k1=v"]);
+  });
+
+  it("refuses arguments that would revert more than was meant", async () => {
+    await failure(client.undelete(ALL), "INVALID_ARGUMENT");
+    await failure(client.undelete(ALL, { since: "2h" as never }), "INVALID_ARGUMENT");
+    await failure(client.undo(2, { prefix: "a" } as never), "INVALID_ARGUMENT");
+    await failure(client.undo(2, { dryRun: "true" as never }), "INVALID_ARGUMENT");
+    await failure(client.undo(2 ** 40), "FUTURE_REVISION");
+  });
+
+  it("keeps the stamp of a live version after a compaction, and says what it can no longer do", async () => {
+    await client.put("kept", "old");
+    const kept = await client.put("kept", "new");
+    await client.put("gone", "old");
+    const since = await between();
+    const { revision } = await client.delete("gone");
+    await client.compact((await client.put("last", "")).revision);
+    const { entries, isComplete } = await client.history({ start: "gone", end: "l" });
+    expect(entries.map((entry) => [entry.revision, entry.author?.kind])).to.deep.equal([
+      [kept.revision, "client"],
+    ]);
+    expect(isComplete).to.equal(false);
+    await failure(client.undo(revision), "COMPACTED");
+    await failure(client.undelete(ALL, { since }), "COMPACTED");
+    await failure(client.revisionAt(since), "COMPACTED");
+  });
+});

@@ -1,0 +1,63 @@
+import type { HistoryQuery, KeyRange } from "@raftkv/protocol/model";
+import type { Past, Version } from "@raftkv/store";
+import { isOneKey } from "../bytes/key-range.js";
+
+/** A summary names this many of its revision's keys. */
+const KEYS_SHOWN = 10;
+/** A page ends at the first key after it has visited this many versions. */
+const PAGE_VERSIONS = 20_000;
+
+export interface Tally {
+  /** Any change of the revision. All of them have the same stamp. */
+  readonly change: Version;
+  readonly keys: Uint8Array[];
+  puts: number;
+  deletes: number;
+}
+
+/**
+ * Finds the newest revisions that changed the first keys of a range, newest first. It follows each key's own versions,
+ * so the changes of other keys cost nothing.
+ */
+export async function tallyRevisions(
+  past: Past,
+  { fromRevision, isDeleted, limit, range, toRevision }: HistoryQuery,
+): Promise<{ readonly tallies: readonly Tally[]; readonly next: Uint8Array | null }> {
+  const page = await latestIn(past, range, fromRevision);
+  let found = new Map<number, Tally>();
+  let [from, visited] = [fromRevision, 0];
+  for (const latest of page.versions) {
+    const key = past.keyOf(latest);
+    if (visited >= PAGE_VERSIONS) return { tallies: newest(found, limit), next: key };
+    let change = past.back(latest, toRevision);
+    for (let left = isDeleted ? 1 : limit; change !== null && change.modRevision >= from;) {
+      if (!isDeleted || change.version === 0) count(found, change, key);
+      change = --left === 0 || change.previous < from ? null : past.back(change, change.modRevision - 1);
+      visited += 1;
+      await past.pause();
+    }
+    if (found.size < 2 * limit) continue;
+    found = new Map(newest(found, limit).map((tally) => [tally.change.modRevision, tally]));
+    from = Math.min(...found.keys());
+  }
+  return { tallies: newest(found, limit), next: page.next };
+}
+
+/** A lookup replaces the scan for one key, because a scan first sorts the keys that were written lately. */
+export function latestIn(past: Past, range: KeyRange, fromRevision: number): ReturnType<Past["latestIn"]> {
+  if (!isOneKey(range)) return past.latestIn(range, fromRevision);
+  const last = past.lastChange(range.start, past.revision);
+  return Promise.resolve({ versions: last === null ? [] : [last], next: null });
+}
+
+function count(found: Map<number, Tally>, change: Version, key: Uint8Array): void {
+  const tally = found.get(change.modRevision) ?? { change, keys: [], puts: 0, deletes: 0 };
+  found.set(change.modRevision, tally);
+  if (tally.keys.length < KEYS_SHOWN) tally.keys.push(key);
+  if (change.version === 0) tally.deletes += 1;
+  else tally.puts += 1;
+}
+
+function newest(found: ReadonlyMap<number, Tally>, limit: number): Tally[] {
+  return [...found.values()].sort((a, b) => b.change.modRevision - a.change.modRevision).slice(0, limit);
+}

@@ -1,0 +1,152 @@
+import type {
+  Author,
+  CheckedChange,
+  HistoryPage,
+  HistoryQuery,
+  Moment,
+  UndoPage,
+  UndoQuery,
+} from "@raftkv/protocol/model";
+import type { Past, Store, Version } from "@raftkv/store";
+import type { MachineState } from "../state/machine-state.js";
+import type { ClientRef } from "./authors.js";
+import { latestIn, tallyRevisions } from "./history.js";
+import { meaningOf } from "./stamps.js";
+import type { Viewer } from "./stamps.js";
+import { judge } from "./undo.js";
+
+/** A page of an undo's check ends at this many changes, or at this size of their keys and values. */
+const CHECKED_CHANGES_MAX = 2_000;
+const CHECKED_KEY_BYTES_MAX = 512 * 1024;
+const CHECKED_VALUE_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * Reads the history while entries are being applied. The caller first ensures that the state is recent enough (R18),
+ * and that the viewer may read the range. Each read throws the store's error for a compacted or future revision.
+ */
+export class PastReads {
+  readonly #store: Store;
+  readonly #state: MachineState;
+
+  constructor(store: Store, state: MachineState) {
+    this.#store = store;
+    this.#state = state;
+  }
+
+  get hasStamps(): boolean {
+    return this.#state.hasStamps;
+  }
+
+  /** Returns the `client` for the envelope of a write. It is 0 until every member understands that field (F10). */
+  clientOf(label: string): ClientRef {
+    return this.#state.hasStamps ? this.#state.authors.refOf(label) : 0;
+  }
+
+  history(query: HistoryQuery, viewer: Viewer): Promise<HistoryPage> {
+    return this.#store.readPast(async (past) => {
+      const toRevision = query.toRevision === 0 ? past.revision : query.toRevision;
+      past.demand(toRevision);
+      const { next, tallies } = await tallyRevisions(past, { ...query, toRevision });
+      const revisions = [];
+      for (const { change, ...tally } of tallies) {
+        revisions.push({ revision: change.modRevision, ...this.#meaning(past, change, viewer), ...tally });
+        await past.pause();
+      }
+      return { revision: toRevision, floor: past.floor, revisions, next };
+    });
+  }
+
+  /** Bisects the stamps. Changes without a stamp are older than all others, and their time is unknown. */
+  momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
+    return this.#store.readPast(async (past) => {
+      let [low, high] = [Math.max(1, past.floor), past.revision + 1];
+      let isTooEarly = true;
+      let next = { revision: high, timeMs: null as number | null };
+      while (low < high) {
+        const middle = low + Math.floor((high - low) / 2);
+        const change = await past.firstChangeFrom(middle);
+        const changedMs = change === null ? null : this.#meaning(past, change, viewer).timeMs;
+        if (change !== null && (changedMs ?? 0) <= timeMs) {
+          low = change.modRevision + 1;
+          isTooEarly = changedMs === null;
+        } else {
+          high = middle;
+          if (change !== null) next = { revision: change.modRevision, timeMs: changedMs };
+        }
+      }
+      return { revision: (isTooEarly ? next.revision : low) - 1, isTooEarly, nextMs: next.timeMs };
+    });
+  }
+
+  /** Tells what an undo would do now. Keys that the viewer may not read are left out, also as `next` (A10). */
+  checkUndo(query: UndoQuery, viewer: Viewer): Promise<UndoPage> {
+    const state = this.#state;
+    const rights = state.users.rightsOf(viewer.user);
+    return this.#store.readPast(async (past) => {
+      const revision = query.toRevision === 0 ? past.revision : query.toRevision;
+      // The floor must be below the oldest change to revert, because the version before that change is needed.
+      const oldest = query.revision === 0 ? query.fromRevision : query.revision;
+      if (oldest !== 0) past.demand(oldest - 1);
+      past.demand(query.revision === 0 ? revision : query.revision);
+      const page = query.revision === 0 ? await this.#deletions(past, query, revision, viewer) : null;
+      const changes: CheckedChange[] = [];
+      let [keyBytes, valueBytes] = [0, 0];
+      for await (const change of page?.versions ?? past.changesOf(query.revision, query.range)) {
+        await past.pause();
+        const key = past.keyOf(change);
+        if (rights?.toReadKey(key) !== null) continue;
+        const isFull = keyBytes >= CHECKED_KEY_BYTES_MAX || valueBytes >= CHECKED_VALUE_BYTES_MAX;
+        if (isFull || changes.length >= CHECKED_CHANGES_MAX) return { revision, changes, next: key };
+        const asked = { key, revision: change.modRevision };
+        const { verdict, wanted } = judge(asked, past, state, state.logTimeMs);
+        const isDenied = verdict === "restore" && rights.toUndo(key) !== null;
+        const bytes = wanted?.value.length ?? 0;
+        changes.push({ key, revision: change.modRevision, verdict: isDenied ? "denied" : verdict, bytes });
+        keyBytes += key.length;
+        valueBytes += bytes;
+      }
+      return { revision, changes, next: page?.next ?? null };
+    });
+  }
+
+  /** Lists one page of the clients' deletions that are their keys' last changes. */
+  async #deletions(
+    past: Past,
+    { by, fromRevision, range }: UndoQuery,
+    toRevision: number,
+    viewer: Viewer,
+  ): ReturnType<Past["latestIn"]> {
+    const page = await latestIn(past, range, fromRevision);
+    const versions: Version[] = [];
+    const isSelected = new Map<number, boolean>();
+    for (const last of page.versions) {
+      const { modRevision: revision } = last;
+      if (last.version !== 0 || revision <= past.floor || revision < fromRevision || revision > toRevision)
+        continue;
+      if (!isSelected.has(revision)) {
+        isSelected.set(revision, isBy(this.#meaning(past, last, viewer).author, by));
+        await past.pause();
+      }
+      if (isSelected.get(revision) !== true) continue;
+      // Stopping here keeps the next page from reading the same stamps again.
+      if (versions.length >= CHECKED_CHANGES_MAX) return { versions, next: past.keyOf(last) };
+      versions.push(last);
+    }
+    return { versions, next: page.next };
+  }
+
+  #meaning(past: Past, change: Version, viewer: Viewer): ReturnType<typeof meaningOf> {
+    return meaningOf(change.modRevision, past.stampOf(change), viewer, this.#state);
+  }
+}
+
+/** `by` may also be one word of the client's name, such as "ann" in "raftkv-cli ann@laptop". */
+function isBy(author: Author | null, by: string | null): boolean {
+  if (author === null || author.kind === "hidden") return by === null;
+  if (author.kind !== "client") return false;
+  const { address, client, user } = author;
+  return (
+    by === null ||
+    [user, address, client, ...(client?.split(" ") ?? []), ...(client?.split(/[ @]/) ?? [])].includes(by)
+  );
+}

@@ -1,0 +1,72 @@
+// Writes the stamp of an entry's changes, and tells a reader what a stamp means.
+import type { Author, RevisionSummary } from "@raftkv/protocol/model";
+import type { Stamp } from "@raftkv/store";
+import { textOf } from "../bytes/bytes.js";
+import type { Command } from "../command/command.js";
+import type { CommandReader } from "../command/command-codec.js";
+import type { MachineState } from "../state/machine-state.js";
+import { KEY_EXPIRY, LEASE_EXPIRY, STREAM_UPKEEP, splitLabel } from "./authors.js";
+
+/** The stamp of the entry that is being applied. It depends only on the log (F16). One instance is reused. */
+export class EntryStamp implements Stamp {
+  logTimeMs = 0;
+  user = 0;
+  client = 0;
+
+  of({ client, kind, stampMs, user }: CommandReader, state: MachineState): Stamp {
+    this.logTimeMs = Math.max(state.logTimeMs, stampMs);
+    this.user = user === 0 ? 0 : (state.users.numbered(user)?.id ?? 0);
+    this.client = client === 0 ? ownNumberOf(kind) : state.authors.numberOf(client);
+    return this;
+  }
+}
+
+function ownNumberOf(kind: Command["kind"]): number {
+  if (kind === "expire") return KEY_EXPIRY;
+  if (kind === "clock") return LEASE_EXPIRY;
+  return kind === "streamUpkeep" ? STREAM_UPKEEP : 0;
+}
+
+/** Who reads the history. */
+export interface Viewer {
+  /** The user's number, or 0. */
+  readonly user: number;
+  /** The node's own wall-clock time minus log time. It stands in for an origin that is not agreed yet. */
+  readonly originMs: number;
+}
+
+type Meaning = Pick<RevisionSummary, "timeMs" | "isTimeApproximate" | "author">;
+
+const OWN_KINDS = new Map<number, Author["kind"]>([
+  [KEY_EXPIRY, "expiry"],
+  [LEASE_EXPIRY, "leaseExpiry"],
+  [STREAM_UPKEEP, "streamUpkeep"],
+]);
+const NOBODY = { user: null, client: null, address: null };
+
+export function meaningOf(
+  revision: number,
+  stamp: Stamp | null,
+  viewer: Viewer,
+  state: MachineState,
+): Meaning {
+  if (stamp === null) return { timeMs: null, isTimeApproximate: false, author: null };
+  const originMs = state.origins.of(revision);
+  return {
+    timeMs: Math.max(0, stamp.logTimeMs + (originMs === 0 ? viewer.originMs : originMs)),
+    isTimeApproximate: originMs === 0,
+    author: authorOf(stamp, viewer, state),
+  };
+}
+
+function authorOf({ client, user }: Stamp, viewer: Viewer, { authors, users }: MachineState): Author {
+  const ownKind = OWN_KINDS.get(client);
+  if (ownKind !== undefined) return { kind: ownKind, ...NOBODY };
+  const maySee = users.rightsOf(viewer.user)?.isRoot === true || users.numbered(viewer.user)?.id === user;
+  if (!maySee) return { kind: "hidden", ...NOBODY };
+  const stored = user === 0 ? null : (users.withId(user)?.name ?? authors.formerUser(user));
+  const label = authors.labelOf(client);
+  const { address = null, name = null } = label === null ? {} : splitLabel(label);
+  const shown = stored === null ? null : textOf(stored);
+  return { kind: "client", user: shown, client: name, address };
+}

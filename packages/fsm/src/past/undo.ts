@@ -1,0 +1,98 @@
+// Reverts changes from the store's own history (F14, F15).
+import type { KeyChange, Undo, UndoVerdict } from "@raftkv/protocol/model";
+import type { Past, Version } from "@raftkv/store";
+import type { Decision, DecisionContext } from "../apply/decision.js";
+import { routeOf } from "../apply/evaluate.js";
+import { compareBytes } from "../bytes/bytes.js";
+import { rangeOfKey } from "../bytes/key-range.js";
+import { refused } from "../command/result.js";
+import type { Refused } from "../command/result.js";
+import { dueTimeOf, isDueMark } from "../state/lease-numbers.js";
+import type { MachineState } from "../state/machine-state.js";
+import { hasChunkShape } from "../stream/chunk.js";
+
+/** One undo restores values of at most this size, unless it has only one key. */
+const UNDO_BYTES_MAX = 4 * 1024 * 1024;
+
+export interface Judged {
+  readonly key: Uint8Array;
+  readonly verdict: UndoVerdict;
+  /** What to write if the verdict is "restore". It is null for a key that the revision created. */
+  readonly wanted: { readonly value: Uint8Array; readonly lease: number } | null;
+}
+
+/** Decides what an undo does with one key. It reads only what is the same on every replica (F1). */
+export function judge(
+  { key, revision }: KeyChange,
+  past: Past,
+  state: MachineState,
+  logTimeMs: number,
+): Judged {
+  const only = (verdict: UndoVerdict): Judged => ({ key, verdict, wanted: null });
+  if (revision <= past.floor) return only("compacted");
+  const last = past.lastChange(key, past.revision);
+  if (last === null || last.modRevision < revision) return only("changed");
+  const [now, before] = [alive(last), alive(past.back(last, revision - 1))];
+  const wanted = before === null ? null : { value: past.valueOf(before), lease: before.lease };
+  const isDone =
+    now === null
+      ? wanted === null
+      : now.lease === wanted?.lease && compareBytes(past.valueOf(now), wanted.value) === 0;
+  if (isDone) return only("done");
+  if (last.modRevision !== revision) return only("changed");
+  if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
+  if (isLeased(now) || isLeased(before)) return only("lease");
+  const dueMs = dueTimeOf(before?.lease ?? 0);
+  if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs) return only("expired");
+  return { key, verdict: "restore", wanted };
+}
+
+function alive(version: Version | null): Version | null {
+  return version?.version === 0 ? null : version;
+}
+
+function isLeased(version: Version | null): boolean {
+  return version !== null && version.lease !== 0 && !isDueMark(version.lease);
+}
+
+/** Reads what an undo needs. No entry may be applied in the meantime. */
+export async function loadUndo(
+  { changes }: Undo,
+  past: Past,
+  state: MachineState,
+  logTimeMs: number,
+): Promise<readonly Judged[] | Refused> {
+  const judged: Judged[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const wrong = routeOf(rangeOfKey(change.key), state);
+    if (wrong !== null) return wrong;
+    const one = judge(change, past, state, logTimeMs);
+    bytes += one.wanted?.value.length ?? 0;
+    if (bytes > UNDO_BYTES_MAX && changes.length > 1)
+      return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
+    judged.push(one);
+    await past.pause(true);
+  }
+  return judged;
+}
+
+export function decideUndo(
+  { isPartial }: Undo,
+  { batch, state }: DecisionContext,
+  judged: readonly Judged[] | Refused,
+): Decision {
+  if ("kind" in judged) return { changes: [].values(), conclude: () => judged };
+  const verdicts = judged.map(({ verdict }) => verdict);
+  const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
+  const restored = goesAhead ? judged.filter(({ verdict }) => verdict === "restore") : [];
+  function* changes(): Generator<void, void, void> {
+    for (const { key, wanted } of restored) {
+      state.streams.vacated.writing(key);
+      if (wanted === null) batch.delete(key);
+      else batch.put(key, wanted.value, wanted.lease);
+      yield;
+    }
+  }
+  return { changes: changes(), conclude: () => ({ kind: "undo", revision: batch.revision, verdicts }) };
+}

@@ -1,0 +1,37 @@
+import type { ClientRef, Command } from "@raftkv/fsm";
+import { readableData } from "../group/serving.js";
+import type { ServingGroup } from "../group/serving.js";
+
+const NAME_BYTES_MAX = 64;
+
+/**
+ * Returns the text by which the cluster knows a client: its address, a space and its name. The process id in a default
+ * name is dropped, because every restart of a program would otherwise be a new client.
+ */
+export function clientLabel(name: string, address: string): string {
+  const bytes = Buffer.alloc(NAME_BYTES_MAX);
+  const { written } = new TextEncoder().encodeInto(name.replace(/^(raftkv-client)-\d+$/, "$1"), bytes);
+  const plain = address.replace(/^::ffff:(?=\d+\.)/, "").replaceAll(" ", "");
+  return `${plain} ${bytes.toString("utf8", 0, written)}`;
+}
+
+/** Returns the `client` for a write's envelope. A command that changes no key needs none. */
+export function clientOf(
+  { kind }: Command,
+  label: string | undefined,
+  serving: ServingGroup | null,
+): ClientRef {
+  switch (kind) {
+    case "put":
+    case "delete":
+    case "txn":
+    case "increment":
+    case "append":
+    case "streamChange":
+    case "leaseRevoke":
+    case "undo":
+      return label === undefined ? 0 : (readableData(serving)?.machine.past.clientOf(label) ?? 0);
+    default:
+      return 0;
+  }
+}

@@ -1,0 +1,30 @@
+import { Op, historyReply, revisionAtReply, undoCheckReply } from "@raftkv/protocol";
+import type { PastRequest, WireReply } from "@raftkv/protocol";
+import type { Login } from "../../auth/login.js";
+import type { RequestRefusal } from "../../base/refusals.js";
+import type { ServingData } from "../../group/serving.js";
+
+const NO_TIMES: RequestRefusal = {
+  code: "NOT_UPGRADED",
+  message: "changes have times only once every member is upgraded: until then, name a revision",
+};
+
+export async function pastReply(
+  request: PastRequest,
+  { group, machine }: ServingData,
+  login: Login | undefined,
+): Promise<WireReply | RequestRefusal> {
+  const { past, users } = machine;
+  const { requestId } = request;
+  const viewer = { user: login?.numberIn(users) ?? 0, originMs: Date.now() - group.logTimeMs };
+  switch (request.op) {
+    case Op.history:
+      return historyReply(requestId, await past.history(request.query, viewer));
+    case Op.revisionAt:
+      return past.hasStamps
+        ? revisionAtReply(requestId, await past.momentOf(request.timeMs, viewer))
+        : NO_TIMES;
+    case Op.undoCheck:
+      return undoCheckReply(requestId, await past.checkUndo(request.query, viewer));
+  }
+}

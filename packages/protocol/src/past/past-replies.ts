@@ -1,0 +1,149 @@
+import { ProtocolError } from "../errors.js";
+import type {
+  Author,
+  CheckedChange,
+  HistoryPage,
+  Moment,
+  RevisionSummary,
+  UndoOutcome,
+  UndoPage,
+  UndoVerdict,
+} from "../model.js";
+import { Op } from "../op.js";
+import type { WireReply } from "../reply/reply-encode.js";
+import { boolean, bytes, count, describe, list, text, tuple } from "../wire/values.js";
+
+export type PastReply = { readonly requestId: number } & (
+  | ({ readonly op: typeof Op.history } & HistoryPage)
+  | ({ readonly op: typeof Op.revisionAt } & Moment)
+  | ({ readonly op: typeof Op.undoCheck } & UndoPage)
+  | ({ readonly op: typeof Op.undo } & UndoOutcome)
+);
+
+/** On the wire, each of these is its position in the list. */
+const KINDS: readonly Author["kind"][] = ["client", "expiry", "leaseExpiry", "streamUpkeep", "hidden"];
+const VERDICTS: readonly UndoVerdict[] = [
+  "restore",
+  "done",
+  "changed",
+  "expired",
+  "lease",
+  "stream",
+  "compacted",
+  "denied",
+];
+
+/** Each key is sent once, because a long key may have changed in every revision. */
+export function historyReply(
+  requestId: number,
+  { floor, next, revision, revisions }: HistoryPage,
+): WireReply {
+  const places = new Map<Uint8Array, number>();
+  const placeOf = (key: Uint8Array): number => places.get(key) ?? places.set(key, places.size).size - 1;
+  const summaries = revisions.map(({ author, ...one }) => [
+    one.revision,
+    one.timeMs,
+    one.isTimeApproximate,
+    author === null ? null : [KINDS.indexOf(author.kind), author.user, author.client, author.address],
+    one.puts,
+    one.deletes,
+    one.keys.map(placeOf),
+  ]);
+  return [requestId, Op.history, revision, floor, next, [...places.keys()], summaries];
+}
+
+export function revisionAtReply(requestId: number, { isTooEarly, nextMs, revision }: Moment): WireReply {
+  return [requestId, Op.revisionAt, revision, isTooEarly, nextMs];
+}
+
+export function undoCheckReply(requestId: number, { changes, next, revision }: UndoPage): WireReply {
+  const items = changes.map((one) => [one.key, one.revision, VERDICTS.indexOf(one.verdict), one.bytes]);
+  return [requestId, Op.undoCheck, revision, next, items];
+}
+
+export function undoReply(requestId: number, { revision, verdicts }: UndoOutcome): WireReply {
+  return [requestId, Op.undo, revision, verdicts.map((verdict) => VERDICTS.indexOf(verdict))];
+}
+
+/** @throws {ProtocolError} */
+export function pastReplyFromWire(
+  requestId: number,
+  op: PastReply["op"],
+  fields: readonly unknown[],
+): PastReply {
+  const revision = count(fields[2], "the revision");
+  switch (op) {
+    case Op.history: {
+      const [, , , floor, next, keys, summaries] = tuple(fields, 7, "a page of history");
+      const revisions = list(summaries, "the revisions").map((one) => toSummary(one, list(keys, "the keys")));
+      return {
+        requestId,
+        op,
+        revision,
+        floor: count(floor, "the floor"),
+        revisions,
+        next: orNull(next, bytes),
+      };
+    }
+    case Op.revisionAt: {
+      const [, , , isTooEarly, nextMs] = tuple(fields, 5, "a moment");
+      const moment = {
+        isTooEarly: boolean(isTooEarly, "whether it is too early"),
+        nextMs: orNull(nextMs, count),
+      };
+      return { requestId, op, revision, ...moment };
+    }
+    case Op.undoCheck: {
+      const [, , , next, items] = tuple(fields, 5, "the check of an undo");
+      const changes = list(items, "the changes").map(toChange);
+      return { requestId, op, revision, changes, next: orNull(next, bytes) };
+    }
+    case Op.undo: {
+      const verdicts = list(tuple(fields, 4, "the reply to an undo")[3], "the verdicts");
+      return { requestId, op, revision, verdicts: verdicts.map((verdict) => oneOf(VERDICTS, verdict)) };
+    }
+  }
+}
+
+function toSummary(value: unknown, keys: readonly unknown[]): RevisionSummary {
+  const [revision, timeMs, isApproximate, author, puts, deletes, places] = tuple(value, 7, "a revision");
+  return {
+    revision: count(revision, "a revision"),
+    timeMs: orNull(timeMs, count),
+    isTimeApproximate: boolean(isApproximate, "whether the time is approximate"),
+    author: orNull(author, toAuthor),
+    puts: count(puts, "the number of puts"),
+    deletes: count(deletes, "the number of deletions"),
+    keys: list(places, "a revision's keys").map((place) => bytes(oneOf(keys, place), "a key")),
+  };
+}
+
+function toAuthor(value: unknown): Author {
+  const [kind, user, client, address] = tuple(value, 4, "an author");
+  return {
+    kind: oneOf(KINDS, kind),
+    user: orNull(user, text),
+    client: orNull(client, text),
+    address: orNull(address, text),
+  };
+}
+
+function toChange(value: unknown): CheckedChange {
+  const [key, revision, verdict, size] = tuple(value, 4, "a change");
+  return {
+    key: bytes(key, "a key"),
+    revision: count(revision, "a revision"),
+    verdict: oneOf(VERDICTS, verdict),
+    bytes: count(size, "a value's size"),
+  };
+}
+
+function orNull<Value>(value: unknown, read: (value: unknown, name: string) => Value): Value | null {
+  return value === null ? null : read(value, "a field of a reply about history");
+}
+
+function oneOf<Item>(items: readonly Item[], place: unknown): Item {
+  const item = items[count(place, "a position in a list")];
+  if (item !== undefined) return item;
+  throw new ProtocolError(`a position in a list of ${items.length} is ${describe(place)}`);
+}

@@ -1,0 +1,136 @@
+import { asBuffer } from "../bytes/bytes.js";
+import { CompactedError, FutureRevisionError } from "../bytes/errors.js";
+import type { KeyRange } from "../bytes/key-range.js";
+import { LatestScan } from "../memory/latest-scan.js";
+import { stepBack } from "../record/ancestry.js";
+import { decodeRecord } from "../record/record.js";
+import { changeKey, changesIn, userKeyOf } from "../record/record-keys.js";
+import type { RecordRange } from "../record/record-keys.js";
+import { readStamp } from "../record/stamp.js";
+import type { Stamp } from "../record/stamp.js";
+import { isDeletion } from "../record/version.js";
+import type { Version } from "../record/version.js";
+import type { StoreParts } from "../store-parts.js";
+import { isTimeLeft, scanTurn } from "./scan-turns.js";
+
+/** One page of a scan visits this many keys, or this many bytes of keys. */
+const PAGE_KEYS = 20_000;
+const PAGE_KEY_BYTES = 512 * 1024;
+const CHANGES_PER_READ = 256;
+const READ_AHEAD_BYTES = 64 * 1024;
+
+export interface LatestPage {
+  readonly versions: readonly Version[];
+  /** The first key of the next page, or null at the end of the range. */
+  readonly next: Uint8Array | null;
+}
+
+/**
+ * The changes from the compaction floor up to one revision, including deletions. It shows the same on every replica,
+ * however far each has collected its history: of the changes up to the floor, only a key's live version is visible.
+ */
+export class Past {
+  readonly revision: number;
+  readonly floor: number;
+  readonly #parts: StoreParts;
+
+  constructor(parts: StoreParts) {
+    this.revision = parts.position.revision;
+    this.floor = parts.position.floor;
+    this.#parts = parts;
+  }
+
+  /** @throws {CompactedError | FutureRevisionError} the store cannot be read at this revision (S8). */
+  demand(revision: number): void {
+    if (revision > this.revision) throw new FutureRevisionError(revision, this.revision);
+    if (revision < this.floor) throw new CompactedError(revision, this.floor);
+  }
+
+  /** Returns the key's last change up to `revision`, which must not be below the floor. */
+  lastChange(key: Uint8Array, revision: number): Version | null {
+    const latest = this.#parts.latest.get(asBuffer(key));
+    return latest === null ? null : this.back(latest, revision);
+  }
+
+  /** Like `lastChange`, but starts from a version of the key. Returns null for a revision below the floor. */
+  back(from: Version, revision: number): Version | null {
+    if (revision < this.floor) return null;
+    let version = from;
+    while (version.modRevision > revision) {
+      const older = stepBack(version, revision);
+      // The deletion before a key's first version may have been collected (S4).
+      if (older === 0 || (older <= this.floor && version.version === 1)) return null;
+      version = this.#parts.history.change(version.key, this.keyOf(version), older);
+    }
+    return isDeletion(version) && version.modRevision <= this.floor ? null : version;
+  }
+
+  keyOf(version: Version): Buffer {
+    return Buffer.from(version.key, "latin1");
+  }
+
+  /** Returns a copy of the value. */
+  valueOf(version: Version): Buffer {
+    return this.#parts.history.valueOf(version, this.keyOf(version));
+  }
+
+  /** Returns null for a change from before the store had stamps. */
+  stampOf(version: Version): Stamp | null {
+    const { source, stampFrom } =
+      version.stampFrom >= 0
+        ? version
+        : this.#parts.history.change(version.key, this.keyOf(version), version.modRevision);
+    return stampFrom < 0 ? null : readStamp(source, stampFrom);
+  }
+
+  /** Lists, in key order, the latest versions from `fromRevision` on. Some may be newer than `revision`. */
+  async latestIn(range: KeyRange, fromRevision: number): Promise<LatestPage> {
+    const scan = new LatestScan(this.#parts, range);
+    const versions: Version[] = [];
+    let [keys, bytes] = [0, 0];
+    try {
+      while (await scan.nextStep()) {
+        for (const { at } = scan; scan.isAtKey; scan.advance()) {
+          if (keys >= PAGE_KEYS || bytes >= PAGE_KEY_BYTES) return { versions, next: at.key };
+          keys += 1;
+          bytes += at.keyTo - at.keyFrom;
+          if (at.header.modRevision >= fromRevision) versions.push(at.latest);
+        }
+      }
+      return { versions, next: null };
+    } finally {
+      await scan.close();
+    }
+  }
+
+  /** Yields the changes that one revision made in a range, in key order. */
+  changesOf(revision: number, { start, end }: KeyRange): AsyncGenerator<Version, void, void> {
+    const lt = end === null ? changesIn(revision, revision + 1).lt : changeKey(revision, asBuffer(end));
+    return this.#changes({ gte: changeKey(revision, asBuffer(start)), lt }, CHANGES_PER_READ);
+  }
+
+  /** Returns a change of the first revision from `revision` on that has any, or null. */
+  async firstChangeFrom(revision: number): Promise<Version | null> {
+    for await (const change of this.#changes(changesIn(revision, this.revision + 1), 1)) return change;
+    return null;
+  }
+
+  /** Lets the event loop run if this turn's time for scans is spent (C5). Returns null otherwise. */
+  pause(isForEntry = false): Promise<void> | null {
+    return isTimeLeft() ? null : scanTurn(isForEntry);
+  }
+
+  async *#changes(range: RecordRange, perRead: number): AsyncGenerator<Version, void, void> {
+    const { database, queue } = this.#parts;
+    if (queue.writtenRevision < this.revision) await queue.drained();
+    const iterator = database.iterator({ ...range, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES });
+    try {
+      for (let read = await iterator.nextv(perRead); read.length > 0; read = await iterator.nextv(perRead)) {
+        for (const [recordKey, record] of read)
+          yield decodeRecord(userKeyOf(recordKey).toString("latin1"), record, database.location);
+      }
+    } finally {
+      await iterator.close();
+    }
+  }
+}

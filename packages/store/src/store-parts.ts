@@ -1,0 +1,49 @@
+import { EmptyRevisions } from "./check/empty-revisions.js";
+import type { Checkpoint } from "./checkpoint/checkpoint-file.js";
+import type { Database } from "./disk/database.js";
+import { History } from "./read/history.js";
+import { LatestVersions } from "./memory/latest-versions.js";
+import type { ResolvedOptions } from "./options.js";
+import { EMPTY_POSITION } from "./record/position.js";
+import type { Position } from "./record/position.js";
+import { RevisionPins } from "./read/revision-pins.js";
+import { Memtables } from "./memory/memtable.js";
+import { ValueSlabs } from "./memory/value-slabs.js";
+import { WriteQueue } from "./disk/write-queue.js";
+
+export interface StoreParts {
+  readonly database: Database;
+  readonly queue: WriteQueue;
+  readonly memtables: Memtables;
+  readonly latest: LatestVersions;
+  readonly history: History;
+  readonly pins: RevisionPins;
+  readonly emptyRevisions: EmptyRevisions;
+  readonly scanValueBytesMax: number;
+  /** The current position, which each batch advances. */
+  readonly position: { -readonly [Field in keyof Position]: Position[Field] };
+}
+
+export function storeParts(
+  database: Database,
+  checkpoint: Checkpoint | null,
+  options: ResolvedOptions,
+): StoreParts {
+  const { index, term, revision, floor, keys } = checkpoint ?? EMPTY_POSITION;
+  const { unwrittenBytesMax } = options;
+  const queue = new WriteQueue(database, { revision, unwrittenBytesMax });
+  const slabs = new ValueSlabs(options.cacheBytes);
+  const memtables = new Memtables(revision, slabs, database.location);
+  const latest = new LatestVersions(database, options, { slabs, memtables });
+  return {
+    database,
+    queue,
+    memtables,
+    latest,
+    history: new History(database, memtables, queue, latest),
+    pins: new RevisionPins(),
+    emptyRevisions: new EmptyRevisions(checkpoint?.emptyRevisions),
+    scanValueBytesMax: options.scanValueBytesMax,
+    position: { index, term, revision, floor, keys },
+  };
+}

@@ -1,0 +1,38 @@
+import { parseChunkKey } from "@raftkv/protocol";
+import type { KeyChange, KeyValue, Undo, UndoVerdict } from "@raftkv/protocol";
+import { DUE, isDue } from "./writes.js";
+import type { World } from "./writes.js";
+
+/** `lastChange` returns the revision of a key's last put or deletion, or 0. */
+export function undo(
+  { changes, isPartial }: Undo,
+  world: World,
+  lastChange: (key: Uint8Array) => number,
+): UndoVerdict[] {
+  const verdicts = changes.map((change) => verdictOf(change, world, lastChange(change.key)));
+  if (!isPartial && verdicts.some((verdict) => verdict !== "restore" && verdict !== "done")) return verdicts;
+  for (const [at, { key, revision }] of changes.entries()) {
+    if (verdicts[at] !== "restore") continue;
+    const wanted = world.keysAt(revision - 1).get(key);
+    if (wanted === null) world.keys.delete(key);
+    else world.keys.put(key, wanted.value, wanted.lease, world.revision);
+  }
+  return verdicts;
+}
+
+function verdictOf({ key, revision }: KeyChange, world: World, lastChange: number): UndoVerdict {
+  if (revision <= world.floor) return "compacted";
+  if (lastChange < revision) return "changed";
+  const [now, wanted] = [world.keys.get(key), world.keysAt(revision - 1).get(key)];
+  if (stateOf(now) === stateOf(wanted)) return "done";
+  if (lastChange !== revision) return "changed";
+  if (parseChunkKey(key) !== null || world.streams.owns(key)) return "stream";
+  if ([now, wanted].some((kv) => kv !== null && kv.lease !== 0 && !isDue(kv.lease))) return "lease";
+  return wanted !== null && isDue(wanted.lease) && wanted.lease - DUE <= world.elapsedMs
+    ? "expired"
+    : "restore";
+}
+
+function stateOf(kv: KeyValue | null): string {
+  return kv === null ? "absent" : `${kv.lease} ${Buffer.from(kv.value).toString("hex")}`;
+}
