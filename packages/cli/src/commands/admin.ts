@@ -136,13 +136,12 @@ function hashRow({ endpoint, name, reason, status }: NodeRow): HashRow {
   };
 }
 
-async function hash(
-  context: Context,
-  argv: ClusterOptions & ReadPointArguments,
-): Promise<ExitCode> {
+async function hash(context: Context, argv: ClusterOptions & ReadPointArguments): Promise<ExitCode> {
   const point = readPointOf(argv);
   const asked =
-    typeof point === "number" ? point : await withClient(context, argv, (client) => revisionOf(context, client, point));
+    typeof point === "number"
+      ? point
+      : await withClient(context, argv, (client) => revisionOf(context, client, point));
   const rows = (await members(context, argv, asked === 0 ? true : asked)).map(hashRow);
   const different = differing(rows);
   const indexes = new Set(rows.flatMap(({ index }) => (index === null ? [] : [index])));

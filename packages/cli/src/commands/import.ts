@@ -81,7 +81,8 @@ async function putAll(
 }
 
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
-  if (argv.ifAbsent && argv.fromEtcd !== undefined) throw usageError("--if-absent and --from-etcd cannot be used together");
+  if (argv.ifAbsent && argv.fromEtcd !== undefined)
+    throw usageError("--if-absent and --from-etcd cannot be used together");
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.

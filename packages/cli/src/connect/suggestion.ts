@@ -4,12 +4,28 @@ import { shellWord } from "../output/shell-word.js";
 import type { ClusterOptions } from "./cluster-request.js";
 
 /** Returns a command to suggest. It repeats the connection options, so that it cannot reach another cluster. */
-export function suggested(context: Context, options: ClusterOptions, words: readonly string[], operands: readonly string[] = []): string {
+export function suggested(
+  context: Context,
+  options: ClusterOptions,
+  words: readonly string[],
+  operands: readonly string[] = [],
+): string {
   const { cacert, cert, clusterId, endpoints, passwordFile, tlsKey, user } = options;
-  const given = { endpoints, "cluster-id": clusterId, cacert, cert, key: tlsKey, user, "password-file": passwordFile };
+  const given = {
+    endpoints,
+    "cluster-id": clusterId,
+    cacert,
+    cert,
+    key: tlsKey,
+    user,
+    "password-file": passwordFile,
+  };
   const flags = Object.entries(given).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, unescapeText(value)],
   );
   const dashes = operands.some((operand) => operand.startsWith("-")) ? ["--"] : [];
-  return [context.commandName ?? "raftkv", ...[...words, ...flags, ...dashes, ...operands].map(shellWord)].join(" ");
+  return [
+    context.commandName ?? "raftkv",
+    ...[...words, ...flags, ...dashes, ...operands].map(shellWord),
+  ].join(" ");
 }

@@ -43,7 +43,9 @@ export class KeyImport {
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
     const onSkipped = entry.isRepeated ? () => undefined : this.#onSkipped;
     if (id === undefined)
-      return this.#batches.add(this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry));
+      return this.#batches.add(
+        this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry),
+      );
     // An expired path hides the stream from requests, and still keeps a sweeper from deleting its records as garbage.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
     const placeholder = Buffer.from(JSON.stringify(expired));

@@ -42,7 +42,9 @@ export function shownMoment(moment: Date): string {
 
 function momentOf(text: string, nowMs: number): number {
   if (text === "now") return nowMs;
-  const span = text.replace(/^-| ago$/, "").replaceAll(UNIT_WORD, (word) => word.trim().charAt(0).toLowerCase());
+  const span = text
+    .replace(/^-| ago$/, "")
+    .replaceAll(UNIT_WORD, (word) => word.trim().charAt(0).toLowerCase());
   const agoMs = longDurationOf(span);
   if (agoMs !== null) return nowMs - agoMs;
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
@@ -60,7 +62,8 @@ function momentOf(text: string, nowMs: number): number {
   const eastMs =
     offset === "" ? -60_000 * new Date(nowMs).getTimezoneOffset() : -Date.parse(`1970-01-01T00:00${offset}`);
   if (Number.isNaN(eastMs)) return Number.NaN;
-  const daysAgo = (days: number): number => on(new Date(nowMs + eastMs - days * DAY_MS).toISOString().slice(0, 10));
+  const daysAgo = (days: number): number =>
+    on(new Date(nowMs + eastMs - days * DAY_MS).toISOString().slice(0, 10));
   // A time of day alone means the last time that the clock showed it.
   const isYesterday = day === undefined ? daysAgo(0) > nowMs + AHEAD_MS_MAX : /^y/i.test(day);
   return daysAgo(isYesterday ? 1 : 0);

@@ -9,7 +9,11 @@ describe("the commands for a bad day", () => {
   let shop: Client;
 
   before(async () => {
-    shop = await connect({ endpoints: [node.endpoint], clientName: "shop\u001b[2J\n<b>", timeoutMs: PATIENCE_MS });
+    shop = await connect({
+      endpoints: [node.endpoint],
+      clientName: "shop\u001b[2J\n<b>",
+      timeoutMs: PATIENCE_MS,
+    });
     await until("changes have times", async () => {
       await shop.put("probe", "");
       const [last] = (await shop.history("probe")).entries;
@@ -19,14 +23,19 @@ describe("the commands for a bad day", () => {
   after(() => shop.close());
 
   const fill = (prefix: string, count: number): Promise<unknown> =>
-    shop.txn().then(...Array.from({ length: count }, (_, at) => put(`${prefix}${at}`, "old"))).commit();
+    shop
+      .txn()
+      .then(...Array.from({ length: count }, (_, at) => put(`${prefix}${at}`, "old")))
+      .commit();
 
   it("name the author of a deletion as text, and revert it", async () => {
     await fill("orders/", 66);
     const { revision } = await shop.delete({ prefix: "orders/" });
     const [, row, ...rest] = (await must("kv history orders/ --prefix --deleted")).trimEnd().split("\n");
     expect(row).to.match(new RegExp(`^${revision} +\\d{4}-`));
-    expect(row).to.contain(String.raw`shop\x1b[2J\n<b>, 127.0.0.1  deleted 66 keys: orders/0, orders/1, orders/10, …`);
+    expect(row).to.contain(
+      String.raw`shop\x1b[2J\n<b>, 127.0.0.1  deleted 66 keys: orders/0, orders/1, orders/10, …`,
+    );
     expect(rest).to.deep.equal([]);
     expect(await must(`kv undo ${revision}`)).to.contain("reverted 66 keys (orders/0, ");
     expect(await shop.count({ prefix: "orders/" })).to.equal(66);
@@ -39,7 +48,10 @@ describe("the commands for a bad day", () => {
     await shop.put("c/1", "new");
     for (const flags of [[], ["--dry-run"]]) {
       const { code, err, out } = await run(["kv", "undo", `${revision}`, ...flags]);
-      expect([code, out.toString().split("\n")[0]]).to.deep.equal([5, "cannot revert c/1: it has changed since"]);
+      expect([code, out.toString().split("\n")[0]]).to.deep.equal([
+        5,
+        "cannot revert c/1: it has changed since",
+      ]);
       expect(err).to.contain("nothing was written: --partial reverts the others (UNDO_CONFLICT)");
     }
     expect(await shop.count({ prefix: "c/" })).to.equal(1);
@@ -52,7 +64,15 @@ describe("the commands for a bad day", () => {
       await fill("large/", 12);
       const { err } = await run(["kv", "del", "large/", "--prefix", "--endpoints", node.endpoint, ...flags]);
       const words = /to undo this: \S+ (.*)/.exec(err)?.[1]?.match(/'[^']*'|\S+/g) ?? [];
-      expect((await run(words.map((word) => word.replaceAll("'", "")), { env: {} })).code, err).to.equal(0);
+      expect(
+        (
+          await run(
+            words.map((word) => word.replaceAll("'", "")),
+            { env: {} },
+          )
+        ).code,
+        err,
+      ).to.equal(0);
       expect(await shop.count({ prefix: "large/" })).to.equal(12);
     }
   });
@@ -61,7 +81,10 @@ describe("the commands for a bad day", () => {
     await shop.put("at", "old");
     const timeOf = async (key: string): Promise<number> => Number((await shop.history(key)).entries[0]?.time);
     const at = await timeOf("at");
-    await until("log time has moved", async () => (await shop.put("probe", "")) && (await timeOf("probe")) > at);
+    await until(
+      "log time has moved",
+      async () => (await shop.put("probe", "")) && (await timeOf("probe")) > at,
+    );
     await shop.put("at", "new");
     for (const command of ["kv get at", "kv range at", "export at", "kv history at", "admin hash"]) {
       const { code, err, out } = await run([...command.split(" "), "--at", new Date(at).toISOString()]);

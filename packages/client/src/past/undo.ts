@@ -71,8 +71,13 @@ export async function runUndo(
   const restored: Uint8Array[] = [];
   const revisions: number[] = [];
   let [checked, unchanged, done] = [0, 0, 0];
-  const result = (keys: readonly Uint8Array[]): UndoResult<Uint8Array> =>
-    ({ restored: keys.length, keys: keys.slice(0, KEYS_SHOWN), revisions, unchanged, skipped });
+  const result = (keys: readonly Uint8Array[]): UndoResult<Uint8Array> => ({
+    restored: keys.length,
+    keys: keys.slice(0, KEYS_SHOWN),
+    revisions,
+    unchanged,
+    skipped,
+  });
   for await (const { changes } of pages(source, query)) {
     for (const change of changes) {
       const { key, verdict } = change;

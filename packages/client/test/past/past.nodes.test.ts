@@ -54,7 +54,8 @@ describe("the past of a cluster", () => {
     const shop = await real.cluster.connect({ clientName: `shop ${"é".repeat(40)}` });
     const first = await client.put("a", "1");
     await client.put("b", "other");
-    const gone = await shop.delete(`${tests}/a`).finally(() => shop.close());
+    const gone = await shop.delete(`${tests}/a`);
+    await shop.close();
     const again = await client.put("a", "2");
     const { entries, more, isComplete } = await client.history("a");
     expect(entries.map(({ revision, puts, deletes, keys }) => [revision, puts, deletes, keys])).to.deep.equal(
@@ -167,7 +168,8 @@ describe("the past of a cluster", () => {
     await ann.delete(`${tests}/k1`);
     await client.delete("k2");
     const last = await between();
-    await ann.delete(`${tests}/k3`).finally(() => ann.close());
+    await ann.delete(`${tests}/k3`);
+    await ann.close();
     expect(await client.undelete(ALL, { since, until: last, by: "ann" })).to.include({ restored: 1 });
     expect(await contents()).to.deep.equal(["k1=v"]);
   });

@@ -1,11 +1,10 @@
-import type { TxnAppend } from "@raftkv/protocol/model";
+import type { TxnAppend, Undo } from "@raftkv/protocol/model";
 import type { DeleteCommand } from "../command/command.js";
 import { expire, routeOf } from "./evaluate.js";
 import { invariant } from "@raftkv/store";
 import type { MutationBatch } from "@raftkv/store";
 import { deletionTooLarge } from "./loading.js";
 import type { Loaded, LoadedCommand } from "./loading.js";
-import { decideUndo } from "../past/undo.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { CommandResult, Refused } from "../command/result.js";
 import { StagedAppends } from "../stream/append.js";
@@ -99,6 +98,26 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
     return { kind: "append", revision: batch.put(staged.put.key, staged.put.value), ...staged.appended };
   };
   return { changes: [].values(), conclude };
+}
+
+function decideUndo(
+  { isPartial }: Undo,
+  { batch, state }: DecisionContext,
+  judged: Loaded["undo"],
+): Decision {
+  if ("kind" in judged) return { changes: [].values(), conclude: () => judged };
+  const verdicts = judged.map(({ verdict }) => verdict);
+  const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
+  const restored = goesAhead ? judged.filter(({ verdict }) => verdict === "restore") : [];
+  function* changes(): Generator<void, void, void> {
+    for (const { key, wanted } of restored) {
+      state.streams.vacated.writing(key);
+      if (wanted === null) batch.delete(key);
+      else batch.put(key, wanted.value, wanted.lease);
+      yield;
+    }
+  }
+  return { changes: changes(), conclude: () => ({ kind: "undo", revision: batch.revision, verdicts }) };
 }
 
 function keysOf(leases: readonly number[], loaded: Loaded): Uint8Array[] {

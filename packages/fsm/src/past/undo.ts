@@ -1,12 +1,11 @@
 // Reverts changes from the store's own history (F14, F15).
 import type { KeyChange, Undo, UndoVerdict } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
-import type { Decision, DecisionContext } from "../apply/decision.js";
-import { routeOf } from "../apply/evaluate.js";
 import { compareBytes } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
 import { refused } from "../command/result.js";
 import type { Refused } from "../command/result.js";
+import { wrongRoute } from "../state/catalog-change.js";
 import { dueTimeOf, isDueMark } from "../state/lease-numbers.js";
 import type { MachineState } from "../state/machine-state.js";
 import { hasChunkShape } from "../stream/chunk.js";
@@ -65,7 +64,7 @@ export async function loadUndo(
   const judged: Judged[] = [];
   let bytes = 0;
   for (const change of changes) {
-    const wrong = routeOf(rangeOfKey(change.key), state);
+    const wrong = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
     if (wrong !== null) return wrong;
     const one = judge(change, past, state, logTimeMs);
     bytes += one.wanted?.value.length ?? 0;
@@ -75,24 +74,4 @@ export async function loadUndo(
     await past.pause(true);
   }
   return judged;
-}
-
-export function decideUndo(
-  { isPartial }: Undo,
-  { batch, state }: DecisionContext,
-  judged: readonly Judged[] | Refused,
-): Decision {
-  if ("kind" in judged) return { changes: [].values(), conclude: () => judged };
-  const verdicts = judged.map(({ verdict }) => verdict);
-  const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
-  const restored = goesAhead ? judged.filter(({ verdict }) => verdict === "restore") : [];
-  function* changes(): Generator<void, void, void> {
-    for (const { key, wanted } of restored) {
-      state.streams.vacated.writing(key);
-      if (wanted === null) batch.delete(key);
-      else batch.put(key, wanted.value, wanted.lease);
-      yield;
-    }
-  }
-  return { changes: changes(), conclude: () => ({ kind: "undo", revision: batch.revision, verdicts }) };
 }

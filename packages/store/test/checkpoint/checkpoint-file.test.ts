@@ -50,13 +50,13 @@ describe("The D file", () => {
 
   it("a newer format is refused, naming both; an older one is read, and is that of a snapshot's head", async () => {
     const text = (await encodeCheckpoint(CHECKPOINT)).toString("latin1");
-    const newer = await encodeCheckpoint(CHECKPOINT, 7);
+    const newer = await encodeCheckpoint(CHECKPOINT, 8);
     const older = await encodeCheckpoint(CHECKPOINT, SNAPSHOT_HEAD_FORMAT);
     expect(older.toString("latin1", 0, 20)).to.equal("raftkv-checkpoint 1 ");
     expect(() => decodeCheckpoint(newer, "D"))
       .to.throw(
         CheckpointFormatError,
-        "D has format 7, this version reads 6: it was written by a newer version",
+        "D has format 8, this version reads 7: it was written by a newer version",
       )
       .with.property("code", "UNKNOWN_FORMAT");
     expect(decodeCheckpoint(older, "D")).to.deep.equal(CHECKPOINT);

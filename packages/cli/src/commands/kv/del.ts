@@ -70,7 +70,12 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
 }
 
 /** A deletion in steps has several revisions, so it is named by its keys, its author and its time. */
-function undoOf(context: Context, argv: DelArguments, revision: number, beganAt: Date | undefined): string | null {
+function undoOf(
+  context: Context,
+  argv: DelArguments,
+  revision: number,
+  beganAt: Date | undefined,
+): string | null {
   if (!argv.inSteps) return suggested(context, argv, ["kv", "undo", String(revision)]);
   if (beganAt === undefined) return null;
   const since = new Date(beganAt.getTime() - 1).toISOString();

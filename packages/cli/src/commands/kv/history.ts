@@ -33,7 +33,12 @@ const DEFAULT_LIMIT = 30;
 const LIMIT_MAX = 1_000;
 const KEYS_NAMED = 3;
 const SHOWN_CHARACTERS = 60;
-const OWN_AUTHORS = { expiry: "(expiry)", leaseExpiry: "(lease expiry)", streamUpkeep: "(stream trim)", hidden: "(another user)" };
+const OWN_AUTHORS = {
+  expiry: "(expiry)",
+  leaseExpiry: "(lease expiry)",
+  streamUpkeep: "(stream trim)",
+  hidden: "(another user)",
+};
 
 function authorText(author: Author | null): string | null {
   if (author === null) return null;
@@ -56,12 +61,20 @@ export function someKeys(keys: readonly Uint8Array[], count: number, encoding: E
 function changeText({ deletes, keys, puts }: Entry, encoding: Encoding): string {
   const named = someKeys(keys, puts + deletes, encoding);
   if (puts + deletes === 1) return `${puts === 1 ? "put" : "deleted"} ${named}`;
-  const parts = [puts > 0 && `put ${counted(puts, "key")}`, deletes > 0 && `deleted ${counted(deletes, "key")}`];
+  const parts = [
+    puts > 0 && `put ${counted(puts, "key")}`,
+    deletes > 0 && `deleted ${counted(deletes, "key")}`,
+  ];
   return `${parts.filter(Boolean).join(", ")}: ${named}`;
 }
 
 /** A key's oldest version may be from below the compaction floor, and is then read at the floor. */
-async function versionText(client: Client, key: Uint8Array, { deletes, revision }: Entry, encoding: Encoding): Promise<string> {
+async function versionText(
+  client: Client,
+  key: Uint8Array,
+  { deletes, revision }: Entry,
+  encoding: Encoding,
+): Promise<string> {
   if (deletes > 0) return "deleted";
   const found = await client.get(key, { revision }).catch((error: unknown) => {
     const { code, floor } = error as { code?: unknown; floor: number };
@@ -77,25 +90,41 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   const key = isOneKey ? argumentBytes("KEY", argv.key, argv.keyEncoding) : null;
   const point = readPointOf(argv);
   const limit = argv.limit === undefined ? DEFAULT_LIMIT : wholeNumber("--limit", argv.limit, 1);
-  if (limit > LIMIT_MAX) throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
+  if (limit > LIMIT_MAX)
+    throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
   const since = argv.since === undefined ? {} : { since: parsePastMoment("--since", argv.since) };
   const tell = (line: string): void => void context.err.write(`${line}\n`);
   if (since.since !== undefined) tell(`since ${shownMoment(since.since)}`);
   const { changes, entries, isComplete, more } = await withClient(context, argv, async (client) => {
     const toRevision = await revisionOf(context, client, point);
-    const found = await client.history<Uint8Array>(keys, { ...since, toRevision, limit, deleted: argv.deleted });
+    const found = await client.history<Uint8Array>(keys, {
+      ...since,
+      toRevision,
+      limit,
+      deleted: argv.deleted,
+    });
     const texts: string[] = [];
     for (const entry of argv.json ? [] : found.entries)
-      texts.push(key === null ? changeText(entry, argv.keyEncoding) : await versionText(client, key, entry, argv.valueEncoding));
+      texts.push(
+        key === null
+          ? changeText(entry, argv.keyEncoding)
+          : await versionText(client, key, entry, argv.valueEncoding),
+      );
     return { ...found, changes: texts };
   });
   const lost = "older changes were compacted, or have no time";
   if (entries.length === 0) {
-    const hints = [...(key === null ? [] : ["--prefix lists the keys that start with KEY"]), ...(isComplete ? [] : [lost])];
+    const hints = [
+      ...(key === null ? [] : ["--prefix lists the keys that start with KEY"]),
+      ...(isComplete ? [] : [lost]),
+    ];
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, ["no changes found", ...hints].join("; "));
   }
   if (argv.json) {
-    const shown = entries.map((entry) => ({ ...entry, keys: entry.keys.map((one) => bytesFields("key", one)) }));
+    const shown = entries.map((entry) => ({
+      ...entry,
+      keys: entry.keys.map((one) => bytesFields("key", one)),
+    }));
     sayJson(context, { entries: shown, more, isComplete });
     return EXIT.done;
   }
@@ -120,7 +149,10 @@ export function historyCommand(parser: Argv, chosen: Chosen): Argv {
     "show who changed keys, and when",
     (command) =>
       readPointOptions(rangeOptions(command, "the time limit for each page"), "list the changes up to")
-        .positional("key", { type: "string", describe: "a key, or the start of a range; omit it for all keys" })
+        .positional("key", {
+          type: "string",
+          describe: "a key, or the start of a range; omit it for all keys",
+        })
         .option("since", textOption("list the changes after this time: 2h, 09:41"))
         .option("deleted", flagOption("list only the deletions of keys that are still deleted"))
         .option("limit", textOption("the maximum number of revisions", String(DEFAULT_LIMIT)))

@@ -106,7 +106,12 @@ async function rangeAction(context: Context, argv: RangeArguments): Promise<Exit
   };
   const point = readPointOf(argv);
   await withClient(context, argv, async (client, timeoutMs) =>
-    read(context, client, { ...options, revision: await revisionOf(context, client, point), timeoutMs }, argv),
+    read(
+      context,
+      client,
+      { ...options, revision: await revisionOf(context, client, point), timeoutMs },
+      argv,
+    ),
   );
   return EXIT.done;
 }

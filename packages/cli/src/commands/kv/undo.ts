@@ -81,16 +81,25 @@ async function run(context: Context, argv: RevertArguments, revert: Revert): Pro
 }
 
 /** @param nothing the message if no key was selected. */
-async function report(context: Context, argv: RevertArguments, result: Result, nothing: string): Promise<ExitCode> {
+async function report(
+  context: Context,
+  argv: RevertArguments,
+  result: Result,
+  nothing: string,
+): Promise<ExitCode> {
   const { keys, restored, revisions, skipped, unchanged } = result;
-  if (restored + unchanged + skipped.length === 0) throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
+  if (restored + unchanged + skipped.length === 0)
+    throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
   const isConflict = skipped.length > 0 && !argv.partial;
   if (argv.json) {
     const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
     sayJson(context, { restored, unchanged, revisions, skipped: listed });
   } else {
     for (const { key, reason } of skipped)
-      await sayChunk(context, `${isConflict ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`);
+      await sayChunk(
+        context,
+        `${isConflict ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
+      );
     const named = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
     const parts = [
       `${argv.dryRun ? "would revert" : "reverted"} ${counted(restored, "key")}${named}`,
@@ -106,7 +115,10 @@ async function report(context: Context, argv: RevertArguments, result: Result, n
   throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
 }
 
-async function undo(context: Context, argv: RevertArguments & { readonly revision: string }): Promise<ExitCode> {
+async function undo(
+  context: Context,
+  argv: RevertArguments & { readonly revision: string },
+): Promise<ExitCode> {
   const revision = wholeNumber("REVISION", argv.revision, 1);
   const result = await run(context, argv, (client, options) => client.undo(revision, options));
   return report(context, argv, result, `revision ${revision} changed no key that this user may read`);
@@ -116,7 +128,9 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   const keys = keysOf(argv);
   const isOneKey = keys instanceof Uint8Array;
   if (argv.since === undefined && !isOneKey)
-    throw usageError("a range needs --since, or old deletions would return too: `kv history --deleted` shows their times");
+    throw usageError(
+      "a range needs --since, or old deletions would return too: `kv history --deleted` shows their times",
+    );
   const selection: { since?: Date; until?: Date; by?: string } = {};
   for (const name of ["since", "until"] as const) {
     const text = argv[name];
@@ -131,7 +145,9 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   const result = await run(context, argv, (client, options) =>
     client.undelete<Uint8Array>(keys, { ...options, ...selection }),
   );
-  const hint = isOneKey ? "--prefix selects the keys that start with KEY" : "`kv history --deleted` lists all deletions";
+  const hint = isOneKey
+    ? "--prefix selects the keys that start with KEY"
+    : "`kv history --deleted` lists all deletions";
   return report(context, argv, result, `no such deletion by a client is in the history; ${hint}`);
 }
 
