@@ -60,19 +60,21 @@ export class Checkpointer {
 
   /** Rewrites the checkpoint in the format that allows stamps, so that older versions refuse the store (S16). */
   allowStamps(): Promise<void> {
-    const { directory, fileSystem } = this.#source;
-    const done = this.#last.then(async () => {
-      const stamped = this.#recorded === null ? null : ({ ...this.#recorded, isStamped: true } as const);
-      if (stamped !== null) await this.#orFail(() => writeCheckpoint(fileSystem, directory, stamped));
-      this.#recorded = stamped;
-      this.isStamped = true;
-    });
+    const done = this.#last.then(() => this.#allowStamps());
     this.#last = done.catch(() => undefined);
     return done;
   }
 
   async idle(): Promise<void> {
     await this.#last;
+  }
+
+  async #allowStamps(): Promise<void> {
+    const { directory, fileSystem } = this.#source;
+    const stamped = this.#recorded === null ? null : ({ ...this.#recorded, isStamped: true } as const);
+    if (stamped !== null) await this.#orFail(() => writeCheckpoint(fileSystem, directory, stamped));
+    this.#recorded = stamped;
+    this.isStamped = true;
   }
 
   async #make(whenDurable: WhenDurable): Promise<Checkpoint> {

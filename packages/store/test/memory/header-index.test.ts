@@ -100,7 +100,7 @@ function usualHeader(i: number): Header {
   };
 }
 
-function headerOf({ source, stampFrom, valueStart, valueEnd, ...header }: Version): Header {
+function headerOf({ source, stampFrom: _stampFrom, valueStart, valueEnd, ...header }: Version): Header {
   const elsewhere = valueStart === -1 && source.length > 0;
   const none = header.version === 0 && valueStart === valueEnd;
   if (!elsewhere && !none) expect.fail("a header has no value in memory");

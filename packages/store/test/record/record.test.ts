@@ -47,7 +47,14 @@ describe("A version's record", () => {
       };
       const value = Buffer.alloc(deleted ? 0 : random.below(100), "x");
       const record = encode(header, value);
-      const { key, source, stampFrom, valueStart, valueEnd, ...read } = decodeRecord("k", record, "dir");
+      const {
+        key,
+        source,
+        stampFrom: _stampFrom,
+        valueStart,
+        valueEnd,
+        ...read
+      } = decodeRecord("k", record, "dir");
       expect(read).to.deep.equal(header);
       expect(key).to.equal("k");
       expect(source.subarray(valueStart, valueEnd)).to.deep.equal(value);
