@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { Rights } from "@raftkv/fsm";
+import type { Command, CommandResult, Rights, Viewer } from "@raftkv/fsm";
 import type { AccessLevel, Login, Read, Service, ServiceConnection, ServiceData } from "@raftkv/node";
 import { refusalOf } from "@raftkv/node/console";
 import { REPLY_ERROR } from "@raftkv/protocol";
@@ -14,6 +14,7 @@ const READ_DEADLINE_MS = 5_000;
 /** The data that a read sees, with its user's permissions in that same state (A2). */
 export interface View extends ServiceData {
   readonly rights: Rights;
+  readonly viewer: Viewer;
   readonly isWanted: () => boolean;
 }
 
@@ -79,8 +80,12 @@ export class Visitor {
         isLarge: true,
         deadlineMs: READ_DEADLINE_MS,
         run: ({ machine, store }) => {
-          const rights = machine.users.rightsOf(this.login.numberIn(machine.users)) as Rights;
-          return run({ machine, store, rights, isWanted: () => this.isWaiting });
+          const viewer = {
+            user: this.login.numberIn(machine.users),
+            originMs: Date.now() - machine.logTimeMs,
+          };
+          const rights = machine.users.rightsOf(viewer.user) as Rights;
+          return run({ machine, store, rights, viewer, isWanted: () => this.isWaiting });
         },
         send(result) {
           resolve(result);
@@ -92,13 +97,21 @@ export class Visitor {
   }
 
   /** Every change that the page makes depends on what its user has seen. Resolves with false if `compare` fails. */
-  commit(compare: Compare, operations: readonly TxnOp[]): Promise<boolean> {
-    const command = { kind: "txn", compares: [compare], then: operations, else: [] } as const;
+  async commit(compare: Compare, operations: readonly TxnOp[]): Promise<boolean> {
+    return (await this.write({ kind: "txn", compares: [compare], then: operations, else: [] }, "txn"))
+      .succeeded;
+  }
+
+  write<Kind extends CommandResult["kind"]>(
+    command: Command,
+    kind: Kind,
+  ): Promise<CommandResult & { kind: Kind }> {
     return new Promise((resolve, reject) => {
       this.connection.write(command, 0, {
         done(result) {
           if (result.kind === "refused") reject(Refusal.of(refusalOf(result)));
-          else resolve(result.kind === "txn" && result.succeeded);
+          else if (result.kind === kind) resolve(result as CommandResult & { kind: Kind });
+          else reject(new Error(`a ${command.kind} was answered with a ${result.kind}`));
         },
         refused: (refusal) => reject(Refusal.of(refusal)),
       });

@@ -1,4 +1,4 @@
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { CallError, call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { duration } from "../parts/format.js";
@@ -40,9 +40,6 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
   const mayChange = loaded.data?.mayWrite === true && !isReadOnly;
   const [draft, setDraft] = useDraft(name);
   const [doomed, setDoomed] = useState<Entry | null>(null);
-  // The versions of a key that has been deleted can be found only from a revision at which it existed.
-  const lastSeen = useRef(revision);
-  if (entry !== null) lastSeen.current = entry.modRevision;
   const changed = (): void => {
     loaded.reload();
     onChanged();
@@ -95,10 +92,11 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
           )}
         </Await>
       </Panel>
-      {loaded.data !== undefined && lastSeen.current !== 0 && (
+      {loaded.data !== undefined && (
         <Versions
           name={name}
-          newest={lastSeen.current}
+          newest={entry?.modRevision ?? 0}
+          onUndone={changed}
           chosen={revision}
           current={entry}
           hrefOf={(at) => hrefOf("keys", { ...here, key: name, revision: at === 0 ? "" : String(at) })}

@@ -10,6 +10,7 @@ import { Text } from "../parts/text.js";
 import { NewKey } from "./editor.js";
 import { Key } from "./key.js";
 import { useListing } from "./listing.js";
+import { RecentlyDeleted } from "./past.js";
 import { DeletePrefix, ExportPrefix } from "./prefix.js";
 
 export function Keys({ params }: { params: Params }) {
@@ -24,6 +25,7 @@ export function Keys({ params }: { params: Params }) {
   const { countAll, error, isDone, may, next, rows, searched } = useListing({ prefix, from, text }, round);
   const here = { prefix, find, from };
   const isNew = params["new"] !== undefined && !isReadOnly;
+  const showsDeleted = params["deleted"] !== undefined;
   const closed = hrefOf("keys", here);
   const none =
     find !== ""
@@ -32,7 +34,7 @@ export function Keys({ params }: { params: Params }) {
         ? "There are no keys"
         : "There are no keys that you may read";
   return (
-    <div class={key !== undefined || isNew ? "split open" : "split"}>
+    <div class={key !== undefined || isNew || showsDeleted ? "split open" : "split"}>
       <section class="panel" aria-label="List of keys">
         <div class="bar">
           <Path prefix={prefix} />
@@ -63,6 +65,9 @@ export function Keys({ params }: { params: Params }) {
             spellcheck={false}
           />
           <button>Search</button>
+          <a class="button" href={hrefOf("keys", { ...here, deleted: "1" })}>
+            Recently deleted
+          </a>
         </form>
         {rows.length > 0 && (
           <Table headings={["Key|half", "Value|wide-only", "Size|number fixed"]}>
@@ -100,6 +105,8 @@ export function Keys({ params }: { params: Params }) {
       </section>
       {isNew ? (
         <NewKey key={prefix} here={here} onChanged={reload} />
+      ) : showsDeleted ? (
+        <RecentlyDeleted key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
       ) : key === undefined ? (
         <section class="panel placeholder" aria-label="Key">
           <Empty>Choose a key to see its value and its earlier versions.</Empty>

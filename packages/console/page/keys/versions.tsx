@@ -6,13 +6,15 @@ import { Await, Confirm, Empty, Panel, Table } from "../parts/notices.js";
 import { Text, Value } from "../parts/text.js";
 import { Difference } from "./difference.js";
 import { RECREATED } from "./editor.js";
+import { Stamp, Undo } from "./past.js";
 
 interface VersionsProps<Current> {
   readonly name: string;
-  /** The revision of the newest version that the page knows. */
+  /** The revision of the current version, or 0 if the key does not exist. */
   readonly newest: number;
   readonly chosen: number;
   readonly current: Current | null;
+  readonly onUndone: () => void;
   readonly hrefOf: (revision: number) => string;
   /** Writes an earlier value over `over`. It is null if the user may not. */
   readonly onRestore: ((value: string, over: Current | null) => Promise<void>) | null;
@@ -22,22 +24,36 @@ export function Versions<Current extends { value: string; modRevision: number }>
   props: VersionsProps<Current>,
 ) {
   const { chosen, hrefOf, name, newest } = props;
+  const [undoing, setUndoing] = useState<number | null>(null);
   const [from, setFrom] = useState<number | null>(null);
   // The list keeps its rows while a newer one loads, so that a busy key does not make it flicker.
   const loaded = useLoad<Result<"versions"> & { revision: number }>(
     [name, from],
     async (signal, previous) => {
       const revision = from ?? newest;
-      return previous?.revision === revision
+      return previous?.revision === revision && revision !== 0
         ? previous
         : { ...(await call("versions", { key: name, revision }, signal)), revision };
     },
-    250,
+    newest === 0 ? 1_000 : 250,
   );
+  const last = loaded.data?.rows[0];
+  if (last === undefined && newest === 0 && chosen === 0) return null;
   return (
     <>
+      {undoing !== null && <Undo revision={undoing} onClose={() => (setUndoing(null), props.onUndone())} />}
       {chosen !== 0 && <Earlier key={chosen} {...props} />}
-      <Panel title="Versions">
+      <Panel
+        title="Versions"
+        actions={
+          props.onRestore !== null &&
+          from === null &&
+          last !== undefined &&
+          last.modRevision > (loaded.data?.floor ?? 0) && (
+            <button onClick={() => setUndoing(last.modRevision)}>Undo the last change…</button>
+          )
+        }
+      >
         <Await of={loaded}>
           {({ next, rows }) => (
             <>
@@ -50,16 +66,19 @@ export function Versions<Current extends { value: string; modRevision: number }>
                     "Size|number narrow",
                   ]}
                 >
-                  {rows.map(({ bytes, modRevision, preview, version }) => (
+                  {rows.map(({ bytes, modRevision, preview, version, ...stamp }) => (
                     <tr key={modRevision} class={modRevision === chosen ? "chosen" : undefined}>
                       <td>
-                        <a href={hrefOf(modRevision)}>Version {version}</a>
+                        {version === 0 ? "Deleted" : <a href={hrefOf(modRevision)}>Version {version}</a>}
                       </td>
-                      <td class="mono cut muted">
-                        <Text bytes={preview} of={bytes} />
+                      <td>
+                        <span class="line mono cut muted">
+                          <Text bytes={preview} of={bytes} />
+                        </span>
+                        <Stamp of={stamp} />
                       </td>
                       <td class="number muted wide-only">{modRevision}</td>
-                      <td class="number muted">{size(bytes)}</td>
+                      <td class="number muted">{version !== 0 && size(bytes)}</td>
                     </tr>
                   ))}
                 </Table>

@@ -3,6 +3,7 @@ import { KEY_CALLS } from "./key.js";
 import { KEY_LIST_CALLS } from "./key-lists.js";
 import { LEASE_CALLS } from "./leases.js";
 import { MEMBER_CALLS } from "./members.js";
+import { PAST_CALLS } from "./past.js";
 import { QUEUE_CALLS } from "./queues.js";
 import { SESSION_CALLS } from "./session.js";
 import { STREAM_CALLS } from "./streams.js";
@@ -13,6 +14,7 @@ export const CALLS = {
   ...CLUSTER_CALLS,
   ...KEY_LIST_CALLS,
   ...KEY_CALLS,
+  ...PAST_CALLS,
   ...STREAM_CALLS,
   ...QUEUE_CALLS,
   ...LEASE_CALLS,

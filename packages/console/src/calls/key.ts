@@ -1,10 +1,9 @@
-import { CompactedError } from "@raftkv/store";
-import type { KeyValue } from "@raftkv/store";
 import { TTL_MS_MAX, keyTimeToLiveRequest, prefixRange, shownLease, singleKey } from "@raftkv/protocol";
 import type { Compare, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
-import type { View, Visitor } from "../visitor.js";
+import type { Visitor } from "../visitor.js";
+import { stampOf } from "./past.js";
 
 const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
@@ -35,26 +34,34 @@ const get = defineCall({
   },
 });
 
-/** Lists a key's versions, newest first, from the one that was current at `revision`. */
+/** Lists a key's versions and deletions, newest first, from `revision`, or from now if that is 0. */
 const versions = defineCall({
   kind: "read",
   takes: { key: "key", revision: "count" },
   run: (visitor, { key, revision }) =>
-    visitor.read(singleKey(key), (view) => {
-      const rows = [];
-      let at = revision;
-      for (let found = versionAt(view, key, at); found !== null; found = versionAt(view, key, at)) {
-        if (rows.length === VERSIONS_PAGE) return { rows, next: at };
-        const { modRevision, value, version } = found;
-        rows.push({
-          modRevision,
-          version,
-          bytes: value.length,
-          preview: byteString(value.subarray(0, PREVIEW_BYTES)),
-        });
-        at = modRevision - 1;
-      }
-      return { rows, next: null };
+    visitor.read(singleKey(key), async ({ machine, store, viewer }) => {
+      const toRevision = revision === 0 ? 0 : Math.max(revision, store.compactionFloor);
+      const query = {
+        range: singleKey(key),
+        fromRevision: 0,
+        toRevision,
+        limit: VERSIONS_PAGE + 1,
+        isDeleted: false,
+      };
+      const { floor, revisions } = await machine.past.history(query, viewer);
+      const rows = revisions.slice(0, VERSIONS_PAGE).flatMap((summary) => {
+        const found = store.get(key, { revision: Math.max(summary.revision, store.compactionFloor) });
+        // The version may have been compacted during the read.
+        if (summary.puts > 0 && found?.modRevision !== summary.revision) return [];
+        return {
+          modRevision: summary.revision,
+          version: summary.deletes > 0 ? 0 : (found?.version ?? 0),
+          bytes: found?.value.length ?? 0,
+          preview: byteString(found?.value.subarray(0, PREVIEW_BYTES) ?? new Uint8Array()),
+          ...stampOf(summary),
+        };
+      });
+      return { rows, floor, next: revisions[VERSIONS_PAGE]?.revision ?? null };
     }),
 });
 
@@ -97,15 +104,6 @@ function isAt(key: Uint8Array, modRevision: number): Compare {
 
 async function commit(visitor: Visitor, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
   return { isDone: await visitor.commit(compare, [op]) };
-}
-
-function versionAt({ store }: View, key: Uint8Array, revision: number): KeyValue | null {
-  try {
-    return store.get(key, { revision });
-  } catch (error) {
-    if (error instanceof CompactedError) return null;
-    throw error;
-  }
 }
 
 /** Only the leader knows the time that is left (F5). A leader of an earlier version does not tell it. */

@@ -1,0 +1,69 @@
+import { until } from "@raftkv/kit";
+import { expect } from "chai";
+import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
+import { PASSWORD, addAnn, codeOf, visit } from "./support/visit.js";
+import type { Client } from "@raftkv/client";
+
+const MARKUP = `<img src=x onerror="alert('1')">`;
+
+function untilStamped(client: Client): Promise<unknown> {
+  return until("changes have authors", async () => {
+    await client.put("probe", "");
+    return typeof (await client.history("probe")).entries[0]?.author?.client === "string";
+  });
+}
+
+describeInBrowser("the past in the console", () => {
+  it("names who deleted keys, as text, and brings back those that have not changed since", async () => {
+    const cluster = await startConsole();
+    const shop = await cluster.connect({ clientName: `${MARKUP}\u001b` });
+    await untilStamped(shop);
+    for (const key of ["a", "b", "c", "d"]) await shop.put(`orders/${key}`, "old");
+    await shop.delete({ prefix: "orders/" });
+    await shop.put("orders/b", "new");
+    const page = await openPage(urlOf(cluster, "#/keys?prefix=orders/"));
+    await page.getByRole("link", { name: "Recently deleted" }).click();
+    await page.getByText(`by ${MARKUP}\\x1b, 127.0.0.1`).waitFor();
+    await expectAccessible(page);
+    await page.getByRole("button", { name: "Undo…" }).click();
+    await page.getByText("orders/b has changed since").waitFor();
+    await page.getByRole("button", { name: "Revert 3 keys" }).click();
+    await page.getByText("The history has no deletion").waitFor();
+    const { entries } = await shop.getRange({ prefix: "orders/" });
+    expect(entries.map((kv) => kv.text())).to.deep.equal(["old", "new", "old", "old"]);
+    await page.getByRole("link", { name: "a", exact: true }).click();
+    await page.getByText("by console, 127.0.0.1").waitFor();
+    await page.getByText("Deleted", { exact: true }).waitFor();
+    await expectAccessible(page);
+    expect(await page.locator("main img").count()).to.equal(0);
+  });
+});
+
+describe("the console's calls about the past (A10)", () => {
+  it("show a user neither other users' names nor keys that it may not read", async () => {
+    const cluster = await startConsole();
+    const client = await cluster.connect();
+    await untilStamped(client);
+    for (const key of ["public/a", "secret/a", "team/a"]) await client.put(key, "old");
+    await addAnn(client);
+    const root = await cluster.connect({ user: "root", password: PASSWORD, clientName: "roots-own" });
+    const { revision } = await root.delete({ prefix: "" });
+    const call = await visit(cluster, { user: "ann" });
+    const answers = [
+      await call("deletions", { prefix: "team/", revision: 0 }),
+      await call("versions", { key: "team/a", revision: 0 }),
+      await call("undo", { revision, from: "", writes: 1 }),
+    ];
+    expect(JSON.stringify(answers))
+      .to.contain('"hidden"')
+      .and.not.match(/root|secret|probe|127\./);
+    expect(answers[2]).to.deep.include({
+      keys: ["team/a"],
+      skipped: [{ key: "public/a", reason: "denied" }],
+    });
+    expect(await codeOf(call("deletions", { prefix: "", revision: 0 }))).to.equal("PERMISSION_DENIED");
+    const [own] = (await call("versions", { key: "team/a", revision: 0 })).rows;
+    expect(own?.author).to.include({ user: "ann", client: "console" });
+    expect(await root.count({ prefix: "" })).to.equal(1);
+  });
+});
