@@ -9,3 +9,4 @@ export type { Compare } from "@raftkv/protocol";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { runUndo } from "./past/undo.js";
+export type { SkipReason } from "./past/undo.js";

@@ -1,4 +1,4 @@
-import type { SkipReason } from "@raftkv/client";
+import type { SkipReason } from "@raftkv/client/internal";
 import { readHistory, runUndo } from "@raftkv/client/internal";
 import { prefixRange } from "@raftkv/protocol";
 import type { RevisionSummary } from "@raftkv/protocol";
