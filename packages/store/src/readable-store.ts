@@ -4,6 +4,8 @@ import type { ChangeList, ChangesLimit } from "./read/change-list.js";
 import { EVERY_KEY, hashContents, hashSmallState, hashWhole } from "./read/contents-hash.js";
 import type { HashedPart, KeysPart, Pace } from "./read/contents-hash.js";
 import { CompactedError, FutureRevisionError, StoreCorruptError } from "./bytes/errors.js";
+import { folderUsage } from "./read/folder-usage.js";
+import type { FolderUsage, UsageQuery } from "./read/folder-usage.js";
 import type { KeyRange } from "./bytes/key-range.js";
 import type { KeyValue } from "./record/key-value.js";
 import { keysOfLease, loadLease, loadRange } from "./read/loaded-range.js";
@@ -295,6 +297,12 @@ export abstract class ReadableStore {
   async oldVersionsShare(): Promise<number> {
     const revision = this.#readable(undefined);
     return this.#reading(revision, () => oldVersionsShare(this.parts, revision));
+  }
+
+  /** Adds up the live and the old versions under a prefix by folder. It does not block writes. */
+  async usage(query: UsageQuery): Promise<FolderUsage> {
+    const revision = this.#readable(undefined);
+    return this.#reading(revision, () => folderUsage(this.parts, query, revision));
   }
 
   async #hashAt(revision: number): Promise<string> {

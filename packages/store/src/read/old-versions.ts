@@ -7,6 +7,9 @@ import { isDeletion } from "../record/version.js";
 const SAMPLES = 32;
 const CHANGES_PER_SAMPLE = 64;
 const BYTES_PER_SAMPLE = 64 * 1024;
+const WINDOWS = 256;
+/** The multiples of this number spread evenly over [0, 1), and never repeat. */
+const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 interface Source {
   readonly database: Database;
@@ -39,6 +42,51 @@ export async function oldVersionsShare(source: Source, revision: number): Promis
     sum += share;
   }
   return found === 0 ? 0 : sum / found;
+}
+
+/** Each change of the revisions [from, to) stands for `weight` changes. */
+export interface Span {
+  readonly from: number;
+  readonly to: number;
+  weight: number;
+}
+
+/**
+ * Chooses whole revisions that take about `sampleBytes`, in windows spread over the changes on disk. A part of a
+ * revision would be biased, because its changes are in key order. A small store yields a single span.
+ */
+export async function sampleSpans(
+  database: Database,
+  revision: number,
+  sampleBytes: number,
+): Promise<Span[]> {
+  const index = new SizeIndex(database, revision);
+  const total = await index.bytesUpTo(revision);
+  if (total <= sampleBytes) return [{ from: 0, to: revision + 1, weight: 1 }];
+  const [stride, width, weight] = [total / WINDOWS, sampleBytes / WINDOWS, total / sampleBytes];
+  const windows = Array.from({ length: WINDOWS }, async (_, window) => {
+    // Windows at equal distances could fall into step with a periodic workload.
+    const start = window * stride + ((window * GOLDEN_RATIO) % 1) * (stride - width);
+    const end = start + width;
+    const [first, last] = await Promise.all([index.revisionAt(start), index.revisionAt(end)]);
+    // A revision at the edge counts by its part in the window, so a huge one that spans many windows counts once.
+    const edge = async (from: number): Promise<Span> => {
+      const [low, high] = [await index.bytesUpTo(from - 1), await index.bytesUpTo(from)];
+      const part = Math.max(0, Math.min(high, end) - Math.max(low, start)) / Math.max(1, high - low);
+      return { from, to: from + 1, weight: weight * part };
+    };
+    return first >= last
+      ? [await edge(first)]
+      : [await edge(first), { from: first + 1, to: last, weight }, await edge(last)];
+  });
+  const spans: Span[] = [];
+  for (const span of (await Promise.all(windows)).flat()) {
+    const before = spans.at(-1);
+    if (before?.from === span.from && before.to === span.to) before.weight += span.weight;
+    else spans.push(span);
+  }
+  // The newest changes are in LevelDB's small write buffer, which has no size on disk.
+  return [...spans, { from: (await index.revisionAt(total - 1)) + 1, to: revision + 1, weight: 1 }];
 }
 
 /** Maps offsets in the changes on disk to revisions. The searches share the sizes that they have asked LevelDB for. */

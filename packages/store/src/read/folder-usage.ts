@@ -1,0 +1,145 @@
+import { decodeRecord } from "../record/record.js";
+import { changesIn, userKeyOf } from "../record/record-keys.js";
+import { isDeletion } from "../record/version.js";
+import type { ScanSource } from "../memory/latest-scan.js";
+import type { LatestVersions } from "../memory/latest-versions.js";
+import { sampleSpans } from "./old-versions.js";
+import { isTimeLeft, scanTurn } from "./scan-turns.js";
+
+const SLASH = 0x2f;
+const CHANGES_PER_READ = 256;
+const READ_AHEAD_BYTES = 256 * 1024;
+/** These two limits bound the memory of a count. A folder with a longer name counts only in the total. */
+const COUNTED_MAX = 8_192;
+const NAME_BYTES_MAX = 256;
+const LISTED_MAX = 1_000;
+
+export interface UsageQuery {
+  readonly prefix: Uint8Array;
+  /** A store whose changes take more than this is sampled. Infinity reads all changes. */
+  readonly sampleBytes: number;
+  /** Returning false ends the read with an incomplete result. */
+  readonly isWanted: () => boolean;
+}
+
+/** The bytes are those of keys and values. Old versions are the replaced ones and the deletions that are on disk. */
+interface Figures {
+  keys: number;
+  liveBytes: number;
+  oldVersions: number;
+  oldBytes: number;
+}
+
+export interface FolderUsage {
+  readonly revision: number;
+  readonly isEstimate: boolean;
+  readonly total: Figures;
+  /** Largest first. A name has one character for each byte after the prefix, and is "" for the keys in no folder. */
+  readonly folders: readonly (Figures & { readonly name: string })[];
+}
+
+/** Adds up the changes until `revision` by folder, which is the part of a key between the prefix and the next slash. */
+export async function folderUsage(
+  source: ScanSource & { readonly latest: LatestVersions },
+  query: UsageQuery,
+  revision: number,
+): Promise<FolderUsage> {
+  const { database, history, latest, queue } = source;
+  const prefix = Buffer.from(query.prefix);
+  if (queue.writtenRevision < revision) await queue.drained();
+  const spans = await sampleSpans(database, revision, query.sampleBytes);
+  const [total, folders] = [noFigures(), new LargestFolders()];
+  const count = (key: Buffer, record: Buffer, weight: number): void => {
+    if (!prefix.equals(key.subarray(0, prefix.length))) return;
+    const change = decodeRecord("", record, database.location);
+    // Unlike `get`, `peek` does not move the key's value to the front of the cache.
+    const newest = isDeletion(change) ? null : (latest.peek(key) ?? latest.get(key));
+    const isLive = newest !== null && history.at(newest, key, revision)?.modRevision === change.modRevision;
+    const bytes = weight * (key.length + change.valueEnd - change.valueStart);
+    add(total, isLive, weight, bytes);
+    const end = Math.max(key.indexOf(SLASH, prefix.length) + 1, prefix.length);
+    if (end - prefix.length <= NAME_BYTES_MAX)
+      add(folders.of(key.toString("latin1", prefix.length, end)), isLive, weight, bytes);
+  };
+  for (const { from, to, weight } of spans) {
+    if (!query.isWanted()) break;
+    const range = { ...changesIn(from, to), reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
+    const iterator = database.iterator(range);
+    try {
+      while (query.isWanted()) {
+        const changes = await iterator.nextv(CHANGES_PER_READ);
+        if (changes.length === 0) break;
+        for (const [recordKey, record] of changes) {
+          if (!isTimeLeft()) await scanTurn(false);
+          count(userKeyOf(recordKey), record, weight);
+        }
+      }
+    } finally {
+      await iterator.close();
+    }
+  }
+  const listed = folders.largest();
+  return {
+    revision,
+    isEstimate: spans.length > 1 || listed.some(([, { missedMax }]) => missedMax > 0),
+    total: rounded(total),
+    folders: listed.map(([name, figures]) => ({ name, ...rounded(figures) })),
+  };
+}
+
+/** `missedMax` bounds the bytes that the folder may have had before it was last forgotten. */
+type Counted = Figures & { readonly missedMax: number };
+
+/**
+ * Finds the largest of any number of folders in bounded memory, by forgetting the smaller half when it is full. A
+ * newcomer is credited with what it may have lost, so a large folder stays even if its changes come late and one by one
+ * (lossy counting: Manku and Motwani, 2002).
+ */
+class LargestFolders {
+  readonly #folders = new Map<string, Counted>();
+  #missedMax = 0;
+
+  of(name: string): Figures {
+    let folder = this.#folders.get(name);
+    if (folder !== undefined) return folder;
+    if (this.#folders.size >= COUNTED_MAX) this.#halve();
+    folder = { keys: 0, liveBytes: 0, oldVersions: 0, oldBytes: 0, missedMax: this.#missedMax };
+    this.#folders.set(name, folder);
+    return folder;
+  }
+
+  largest(): [string, Counted][] {
+    return [...this.#folders]
+      .sort(([, one], [, other]) => bytesOf(other) - bytesOf(one))
+      .slice(0, LISTED_MAX);
+  }
+
+  #halve(): void {
+    const boundOf = (folder: Counted): number => bytesOf(folder) + folder.missedMax;
+    this.#missedMax = Float64Array.from(this.#folders.values(), boundOf).sort()[COUNTED_MAX / 2] ?? 0;
+    for (const [name, folder] of this.#folders)
+      if (boundOf(folder) <= this.#missedMax) this.#folders.delete(name);
+  }
+}
+
+function noFigures(): Figures {
+  return { keys: 0, liveBytes: 0, oldVersions: 0, oldBytes: 0 };
+}
+
+function bytesOf({ liveBytes, oldBytes }: Figures): number {
+  return liveBytes + oldBytes;
+}
+
+function add(figures: Figures, isLive: boolean, changes: number, bytes: number): void {
+  figures[isLive ? "keys" : "oldVersions"] += changes;
+  figures[isLive ? "liveBytes" : "oldBytes"] += bytes;
+}
+
+function rounded({ keys, liveBytes, oldBytes, oldVersions }: Figures): Figures {
+  return {
+    keys: Math.round(keys),
+    liveBytes: Math.round(liveBytes),
+    oldVersions: Math.round(oldVersions),
+    oldBytes: Math.round(oldBytes),
+  };
+}
