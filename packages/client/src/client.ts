@@ -1,9 +1,12 @@
 import { Namespace } from "@raftkv/protocol";
 import type { CatalogChangeReply, CatalogReply, CompactReply, LeaseInfo } from "@raftkv/protocol";
 import type { RouteChange } from "@raftkv/protocol";
+import type { ClientLoads } from "@raftkv/protocol/internal";
 import { APPENDER_OPTIONS, Appender } from "./kv/appender.js";
 import type { AppenderOptions } from "./kv/appender.js";
 import { Auth } from "./admin/auth.js";
+import { readUsage } from "./admin/usage.js";
+import type { Usage, UsageOptions } from "./admin/usage.js";
 import { toBytes } from "./base/bytes.js";
 import type { Bytes, KindOf } from "./base/bytes.js";
 import type { Call } from "./calls/call.js";
@@ -15,6 +18,7 @@ import {
   leaseRevokeCall,
   leaseTimeToLiveCall,
   revisionRaiseCall,
+  usageCall,
 } from "./calls/rare-calls.js";
 import { ATTACH_OPTIONS, LEASE_OPTIONS } from "./model/lease.js";
 import type { Channel } from "./channel.js";
@@ -309,6 +313,20 @@ export class Client extends KeyValueClient {
   async raiseRevision(revision: number, options: RequestOptions = NO_OPTIONS): Promise<void> {
     REQUEST_OPTIONS.check("raiseRevision", options);
     await this.#submit(revisionRaiseCall(toCount("revision", revision, 1)), options);
+  }
+
+  /** Returns the space that the folders under a prefix take. Needs root. Fails like `get`, or with NOT_UPGRADED. */
+  usage<K extends Bytes = string>(
+    prefix: K = "" as K,
+    options: UsageOptions = NO_OPTIONS,
+  ): Promise<Usage<KindOf<K>>> {
+    return readUsage(this.#submit, prefix, options) as Promise<Usage<KindOf<K>>>;
+  }
+
+  /** Returns the requests and bytes that each member has counted for each client. Fails like `usage`. */
+  async clients(options: RequestOptions = NO_OPTIONS): Promise<ClientLoads> {
+    REQUEST_OPTIONS.check("clients", options);
+    return this.#submit(usageCall(null, false), options) as Promise<ClientLoads>;
   }
 
   /** Returns the catalog, which maps key ranges to Raft groups. Fails like `get`. */

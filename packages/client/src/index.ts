@@ -8,6 +8,8 @@ export type {
 } from "./model/key-options.js";
 export { Appender, type AppendCallback, type AppenderOptions } from "./kv/appender.js";
 export { Auth, type Access, type AuthStatus, type EnableAuthOptions } from "./admin/auth.js";
+export type { Usage, UsageOptions } from "./admin/usage.js";
+export type { ClientLoads } from "@raftkv/protocol/internal";
 export type { Password } from "./options/credentials.js";
 export { KeyValue, type KeyValueJson } from "./model/key-value.js";
 export { Lease, type AttachOptions, type LeaseOptions } from "./model/lease.js";

@@ -30,6 +30,7 @@ import { RootReset } from "./service/root-reset.js";
 import { RequestScheduler } from "./service/scheduling/request-scheduler.js";
 import type { Protocol } from "./service/service.js";
 import { Activity } from "./service/vitals/activity.js";
+import { LoadLedger } from "./service/vitals/load-ledger.js";
 import { VitalsExchange } from "./service/vitals/vitals-exchange.js";
 import { Watches } from "./service/watch/watches.js";
 import { WriteAdmission } from "./service/writes/admission.js";
@@ -111,7 +112,8 @@ export class Frontend {
       whyNot: () => watchRefusal(serving(), whyNot),
       onFailed,
     });
-    const service = { ...frontend, admission, limits, readPath, requestTimeoutMs, watches };
+    const ledger = new LoadLedger(options.name, authority.users);
+    const service = { ...frontend, admission, ledger, limits, readPath, requestTimeoutMs, watches };
     const leader = (): LeaderHint | null => {
       const hint = group()?.leader ?? null;
       // A halted group remembers that it led. A client behind a load balancer would believe that, and never move on.
@@ -126,6 +128,7 @@ export class Frontend {
         leader: leader(),
         members: memberAddresses(formation),
       }),
+      clients: () => this.vitals.clients(),
       replay: (expiresAtMs) => this.forwarding.forwarder.answered.replay(expiresAtMs),
     });
     const laneTo = (member: string) => frontend.peers.forwardLane(member);
@@ -148,7 +151,7 @@ export class Frontend {
     const relays = new Relays({ address, name: options.name, leader, laneTo });
     const pages = new RelayedPages(address, authority);
     const { traffic } = frontend;
-    this.native = new NativeListener({ address, dispatcher, pages, relays, scheduler, traffic });
+    this.native = new NativeListener({ address, dispatcher, ledger, pages, relays, scheduler, traffic });
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     this.#activity = new Activity({
       name: options.name,
@@ -160,6 +163,7 @@ export class Frontend {
     this.vitals = new VitalsExchange({
       ...frontend,
       activity: this.#activity,
+      ledger,
       clientCertificateEndMs: () => address.certificateExpiresAtMs,
     });
     const node = new NodeService({
@@ -226,6 +230,7 @@ export class Frontend {
     this.#frontend.authority.tick(nowMs);
     this.#rootReset.tick(nowMs);
     this.#activity.tick(nowMs);
+    this.service.ledger.tick(nowMs);
     for (const protocol of this.#protocols) protocol.tick?.(nowMs);
   }
 

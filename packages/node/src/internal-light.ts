@@ -2,3 +2,5 @@
 export { foreignWarning } from "./peer/foreign-members.js";
 export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
+export { loadBetween } from "@raftkv/protocol/internal";
+export type { ClientLoad } from "@raftkv/protocol/internal";

@@ -50,6 +50,7 @@ export class Namespace {
     if (BEGIN_WITH_KEY.has(op)) request[3] = this.key(request[3] as Uint8Array);
     else if (op === Op.delete || op === Op.range) this.#range(request, 3);
     else if (op === Op.txn) this.#txn(request, 4);
+    if (op === Op.usage && request[3] !== null) request[3] = this.key(request[3] as Uint8Array);
     if (op === Op.streamList && request[4] !== null) request[4] = this.key(request[4] as Uint8Array);
     return request;
   }

@@ -38,6 +38,7 @@ export const Op = {
   revisionAt: 36,
   undoCheck: 37,
   undo: 38,
+  usage: 39,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 

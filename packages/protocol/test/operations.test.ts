@@ -56,6 +56,7 @@ import {
   watchReply,
   watchRequest,
 } from "@raftkv/protocol";
+import { usageReply, usageRequest } from "../dist/cluster/usage.js";
 import type { KeyValue, MemberInfo, MembersChange, WireReply, WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Packr } from "msgpackr";
@@ -209,6 +210,8 @@ const requests: Record<string, [WireRequest, object]> = {
   ),
   leaderTransfer: [leaderTransferRequest(7, 9, "n2"), { op: Op.leaderTransfer, to: "n2" }],
   "leaderTransfer to anybody": [leaderTransferRequest(7, 9, null), { op: Op.leaderTransfer, to: null }],
+  "usage of folders": [usageRequest(7, 9, a, true), { op: Op.usage, prefix: a, exact: true }],
+  "usage by clients": [usageRequest(7, 9, null, false), { op: Op.usage, prefix: null, exact: false }],
   leaderLeasesShow: [leaderLeasesShowRequest(7, 9), { op: Op.leaderLeasesShow }],
   "leaderLeasesSet on": [leaderLeasesSetRequest(7, 9, 25), { op: Op.leaderLeasesSet, marginPercent: 25 }],
   "leaderLeasesSet off": [
@@ -281,6 +284,10 @@ const replies: Record<string, [WireReply, object]> = {
   memberList: [memberListReply(7, members), { op: Op.memberList, members }],
   memberChange: [memberChangeReply(7, members), { op: Op.memberChange, members }],
   leaderTransfer: [leaderTransferReply(7, leader), { op: Op.leaderTransfer, leader }],
+  usage: [
+    usageReply(7, { clients: [], missing: ["n2"] }),
+    { op: Op.usage, report: { clients: [], missing: ["n2"] } },
+  ],
   leaderLeasesShow: [leaderLeasesShowReply(7, leases), { op: Op.leaderLeasesShow, leases }],
   "leaderLeasesSet off": [leaderLeasesSetReply(7, noLeases), { op: Op.leaderLeasesSet, leases: noLeases }],
 };

@@ -145,7 +145,7 @@ describe("request frames", () => {
         {
           requestId: 2,
           code: "INVALID_ARGUMENT",
-          message: "the operation is 99: 1 to 38 are known",
+          message: "the operation is 99: 1 to 39 are known",
           limit: null,
         },
         {

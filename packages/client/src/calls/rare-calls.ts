@@ -14,6 +14,7 @@ import {
   sessionOpenRequest,
 } from "@raftkv/protocol";
 import type { ErrorReply, Reply, RouteChange, WireRequest } from "@raftkv/protocol";
+import { usageRequest } from "@raftkv/protocol/internal";
 import type { Call } from "./call.js";
 import { bytesFault } from "./call.js";
 
@@ -111,5 +112,15 @@ export function timeToLiveCall(key: Uint8Array): Call {
       if (reply.op !== Op.keyTimeToLive) return undefined;
       return reply.exists ? { remainingMs: reply.remainingMs } : null;
     },
+  };
+}
+
+/** A prefix of null asks for the clients. */
+export function usageCall(prefix: Uint8Array | null, exact: boolean): Call {
+  const result = (reply: Answer): unknown => (reply.op === Op.usage ? reply.report : undefined);
+  return {
+    ...rareCall(Op.usage, false, (id, ms) => usageRequest(id, ms, prefix, exact), result),
+    isOfVersion5: true,
+    fault: (limits) => (prefix === null ? null : bytesFault(prefix, null, limits)),
   };
 }

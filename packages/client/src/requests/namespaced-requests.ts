@@ -68,6 +68,10 @@ class NamespacedCall implements Call {
     return this.#call.isOfVersion4 === true;
   }
 
+  get isOfVersion5(): boolean {
+    return this.#call.isOfVersion5 === true;
+  }
+
   get isBulk(): boolean {
     return this.#call.isBulk === true;
   }

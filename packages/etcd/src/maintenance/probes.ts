@@ -64,7 +64,7 @@ export class Probes {
     const { node } = this.#member;
     if (node.leader === null) return "RAFT NO LEADER";
     if (node.options.witness) return null;
-    const link = (this.#link ??= node.connect({ unsentBytes: 0, onFull: () => undefined }));
+    const link = (this.#link ??= node.connect({ name: "probes", unsentBytes: 0, onFull: () => undefined }));
     return new Promise((resolve) => {
       link.query({
         needs: "anybody",

@@ -77,6 +77,7 @@ export const NEEDS: {
     memberChange: "root",
     leaderTransfer: "root",
     leaderLeasesSet: "root",
+    usage: "root",
   },
   etcd: {
     "/etcdserverpb.Auth/Authenticate": "anybody",
@@ -148,6 +149,7 @@ export const NEEDS: {
     "/metrics": "setting",
     "/v1/status": "setting",
     "/v1/status?hash=true": "root",
+    "/v1/clients": "root",
     "/v1/snapshot": "root",
     "/v1/admin/checkpoint": "root",
     "/v1/admin/history": "root",

@@ -27,7 +27,8 @@ export function guardAgainstPages(
   const isAdmin = pathname === "/v1/snapshot" || pathname.startsWith("/v1/admin/");
   const isCostly = isAdmin || (pathname === "/v1/status" && searchParams.get("hash") === "true");
   // A report of damage may name a key, and a request with credentials lets a page guess passwords.
-  const isSensitive = isCostly || reportsDamage || request.headers.authorization !== undefined;
+  const isSensitive =
+    isCostly || pathname === "/v1/clients" || reportsDamage || request.headers.authorization !== undefined;
   // As in 0.2.0, any other request is served under every name, until the operator lists the node's names.
   const isGuarded = isSensitive || (options.consoleHosts ?? []).length > 0;
   if (isGuarded && isFromBrowser(request)) {

@@ -116,6 +116,11 @@ async function answer(
     case "/v1/status":
       await status(options, enqueue, request, response, url.searchParams);
       return;
+    case "/v1/clients":
+      // A node without a store has let the request pass unchecked, because it knows no users.
+      if (options.authority.users() === null) json(response, 503, { error: "this node holds no data" });
+      else json(response, 200, { clients: options.service().ledger.list() });
+      return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, response);
       return;

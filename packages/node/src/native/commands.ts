@@ -1,9 +1,10 @@
 import type { ClientRef, Command, Envelope } from "@raftkv/fsm";
-import { Op, leaseOfId } from "@raftkv/protocol";
+import { Op, isReadOnly, leaseOfId } from "@raftkv/protocol";
 import type {
   AppendRequest,
   AuthChangeRequest,
   CatalogChangeRequest,
+  ClientRequest,
   CompactRequest,
   DeleteRequest,
   IncrementRequest,
@@ -111,4 +112,28 @@ export function missingSessionMessage(request: WriteRequest): string | null {
   return (request.op === Op.txn || request.op === Op.append) && request.predecessor !== 0
     ? "a write with a predecessor needs a session, but the frame names none"
     : null;
+}
+
+const WRITES: Readonly<Partial<Record<Op, true>> & Record<WriteRequest["op"], true>> = {
+  [Op.put]: true,
+  [Op.delete]: true,
+  [Op.txn]: true,
+  [Op.increment]: true,
+  [Op.append]: true,
+  [Op.streamChange]: true,
+  [Op.revisionRaise]: true,
+  [Op.leaseGrant]: true,
+  [Op.leaseRevoke]: true,
+  [Op.leaseKeepAlive]: true,
+  [Op.sessionOpen]: true,
+  [Op.sessionClose]: true,
+  [Op.sessionKeepAlive]: true,
+  [Op.undo]: true,
+  [Op.compact]: true,
+  [Op.catalogChange]: true,
+};
+
+/** Tells the writes from the reads in a client's load. Requests about logins, members and watches count as reads. */
+export function isWrite(request: ClientRequest): boolean {
+  return request.op === Op.txn ? !isReadOnly(request) : WRITES[request.op] === true;
 }

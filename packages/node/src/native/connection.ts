@@ -27,6 +27,9 @@ import type { KeptAccount } from "../pace/kept-bytes.js";
 import type { NativeSink } from "./watches.js";
 import type { Requester } from "./requester.js";
 import type { RequestScheduler } from "../service/scheduling/request-scheduler.js";
+import { Meter } from "../service/vitals/load-ledger.js";
+import type { LoadLedger } from "../service/vitals/load-ledger.js";
+import { isWrite } from "./commands.js";
 import { Inbox } from "./inbox.js";
 import { KeepAlive } from "./keep-alive.js";
 import { KeptRequests } from "./kept-requests.js";
@@ -50,6 +53,7 @@ export interface ConnectionHost {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
   readonly traffic: ClientTraffic;
+  readonly ledger: LoadLedger;
   readonly scheduler: RequestScheduler;
   /** Called after a valid hello. Returns false if the node has too many clients. */
   readonly onGreeted: (connection: ClientConnection) => boolean;
@@ -74,6 +78,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
   #greeted = false;
+  /** Null until the hello has named the client. */
+  #meter: Meter | null = null;
   isOld = true;
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
@@ -98,6 +104,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       limits: host.dispatcher.limits,
       scheduler: host.scheduler,
       serve: (request, session, pinsFrame) => {
+        this.#meter?.of(this.login).request(isWrite(request));
         const refusal = pinsFrame ? this.#keptRequests.keep(request) : null;
         if (refusal === null) host.dispatcher.serve(request, session, this);
         else this.refused(request.requestId, refusal);
@@ -270,6 +277,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   #received(bytes: Buffer): void {
+    this.#meter?.of(this.login).received(bytes.length);
     this.#guarded(() => {
       if (this.#greeted) this.#inbox.add(bytes);
       else this.#greet(bytes);
@@ -313,6 +321,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.isOld = answer.version < VERSION_OF_WARNINGS;
     this.#greeted = true;
+    this.#meter = new Meter(this.#host.ledger, this.label);
   }
 
   #send(frame: PackedFrame): void {
@@ -331,6 +340,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     if (bytes / frames.length > JOINED_BYTES_MAX) for (const frame of frames) this.socket.write(frame);
     else this.socket.write(frames.length === 1 ? first : Buffer.concat(frames));
     this.#host.address.sent(bytes);
+    this.#meter?.of(this.login).sent(bytes);
   }
 
   #cut(kind: string, detail: string | null, code = CLOSE_PROTOCOL_ERROR): void {

@@ -88,6 +88,7 @@ export class NativeDispatcher {
       case Op.history:
       case Op.revisionAt:
       case Op.undoCheck:
+      case Op.usage:
         this.#reads.serve(request, requester);
         return;
       case Op.memberList:

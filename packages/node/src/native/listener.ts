@@ -32,6 +32,7 @@ const MEMBER_HEADER = "x-raftkv-member";
 export interface NativeListenerOptions {
   readonly address: ClientAddress;
   readonly dispatcher: NativeDispatcher;
+  readonly ledger: ConnectionHost["ledger"];
   readonly pages: RelayedPages;
   readonly relays: Relays;
   readonly scheduler: RequestScheduler;

@@ -30,6 +30,8 @@ import type {
   WriteAnswer,
 } from "./service.js";
 import { expiryOf } from "./time-left.js";
+import { Meter } from "./vitals/load-ledger.js";
+import type { LoadLedger, Tally } from "./vitals/load-ledger.js";
 import { WatchSet } from "./watch/watch-set.js";
 import type { Watches } from "./watch/watches.js";
 import { whyInvalid } from "./writes/validate.js";
@@ -47,6 +49,7 @@ export interface ConnectionOptions {
   readonly limits: Limits;
   readonly requestTimeoutMs: number;
   readonly traffic: { served(kind: "write" | "read" | "failed"): void };
+  readonly ledger: LoadLedger;
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
@@ -95,12 +98,14 @@ export class Connection implements ServiceConnection {
   readonly #client: ClientState;
   readonly #login: Login;
   readonly #label: string;
+  readonly #meter: Meter;
 
   constructor(client: ClientState, login: Login) {
     this.#label = clientLabel(client.name, login.address);
     this.#options = client.options;
     this.#client = client;
     this.#login = login;
+    this.#meter = new Meter(client.options.ledger, this.#label);
   }
 
   as(login: Login): ServiceConnection {
@@ -125,6 +130,7 @@ export class Connection implements ServiceConnection {
       answer: authority.enabled ? this.#audited(answer) : answer,
       account: { budget, traffic, took: timings.write, beganMs },
     });
+    this.#tally.request(true, call.commandBytes);
     if (caller.share.tryStart(call.commandBytes, beganMs)) this.#beginWrite(call);
     else caller.share.wait(call.commandBytes, () => this.#beginWrite(call));
   }
@@ -132,6 +138,7 @@ export class Connection implements ServiceConnection {
   query<Result>(read: Read<Result>): void {
     const { closed, share } = this.#client;
     if (closed) return;
+    this.#tally.request(false);
     const nowMs = performance.now();
     if (share.tryStart(REQUEST_OVERHEAD_BYTES, nowMs)) this.#beginRead(read, nowMs);
     else share.wait(REQUEST_OVERHEAD_BYTES, () => this.#beginRead(read, nowMs));
@@ -156,6 +163,7 @@ export class Connection implements ServiceConnection {
         onReply(reply);
       },
     });
+    this.#tally.request(call.changesMembers);
     const begin = (): void => {
       if (serving() === null) call.refused(unavailable(whyNot()));
       else forwarder.add(call, caller.share.isLight);
@@ -178,6 +186,7 @@ export class Connection implements ServiceConnection {
         kept: client.kept,
         onDenied: (denial) => authority.audit.refused(this.#login, denial),
         whyNoMore: () => (client.watches < limit ? null : { code: "TOO_LARGE", message, limit }),
+        onEvents: (bytes) => this.#tally.sent(bytes),
         onCount: (change) => (client.watches += change),
         onClosed: (closed) => client.watchSets.delete(closed),
       },
@@ -237,6 +246,10 @@ export class Connection implements ServiceConnection {
     for (const set of client.watchSets) set.close();
   }
 
+  get #tally(): Tally {
+    return this.#meter.of(this.#login);
+  }
+
   get #user(): number {
     return this.#login.numberIn(this.#options.authority.users());
   }
@@ -250,7 +263,7 @@ export class Connection implements ServiceConnection {
   #beginRead<Result>(given: Read<Result>, beganMs: number): void {
     const { forwarder, readPath } = this.#options;
     const expiresAtMs = expiryOf(given.deadlineMs, this.#options, beganMs);
-    const read = new ClientRead(given, this.#client, this.#login);
+    const read = new ClientRead(given, this.#client, this.#login, this.#tally);
     if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
     else {
       // Even a serializable read must reflect the writes that this member has already acknowledged (C10).
@@ -285,13 +298,15 @@ class ClientRead<Result> implements PathRead<Result> {
   readonly #read: Read<Result> & { run(data: ServingData, context: ReadContext): Result | Promise<Result> };
   readonly #client: ClientState;
   readonly #login: Login;
+  readonly #tally: Tally;
 
-  constructor(read: Read<Result>, client: ClientState, login: Login) {
+  constructor(read: Read<Result>, client: ClientState, login: Login, tally: Tally) {
     this.linearizable = read.linearizable;
     this.isLarge = read.isLarge;
     this.#read = read;
     this.#client = client;
     this.#login = login;
+    this.#tally = tally;
   }
 
   denial(users: UsersView): RequestRefusal | null {
@@ -305,6 +320,7 @@ class ClientRead<Result> implements PathRead<Result> {
   send(result: Result): number {
     this.#client.options.traffic.served("read");
     const bytes = this.#read.send(result);
+    this.#tally.sent(bytes);
     this.#client.ended();
     return bytes;
   }

@@ -1,4 +1,5 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
+import type { ClientLoads } from "@raftkv/protocol/internal";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
 import type { TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
@@ -37,12 +38,18 @@ export function bodiesOf(service: Service): RequestBodies {
   return (service as NodeService).bodies;
 }
 
+/** Asks every member for the load of its clients. Only root may see the result (A10). */
+export function clientsOf(service: Service): Promise<ClientLoads> {
+  return (service as NodeService).clients();
+}
+
 export class NodeService implements Service {
   readonly options: NodeOptions;
   readonly limits: Limits;
   readonly logger: Logger;
   readonly auth: Authenticator;
   readonly bodies: RequestBodies;
+  readonly ledger: ConnectionOptions["ledger"];
   readonly #parts: NodeServiceOptions;
 
   constructor(parts: NodeServiceOptions) {
@@ -51,6 +58,7 @@ export class NodeService implements Service {
     this.logger = parts.logger;
     this.auth = parts.authority;
     this.bodies = parts.bodies;
+    this.ledger = parts.ledger;
     this.#parts = parts;
   }
 
@@ -97,6 +105,10 @@ export class NodeService implements Service {
 
   vitals(seconds: number): Promise<readonly MemberVitals[]> {
     return this.#parts.vitals.gather(seconds);
+  }
+
+  clients(): Promise<ClientLoads> {
+    return this.#parts.vitals.clients();
   }
 
   async saveSnapshot(

@@ -84,6 +84,7 @@ export const REQUESTS: Readonly<Record<keyof typeof Op, WireRequest>> = {
   leaderTransfer: wire.leaderTransferRequest(1, 0, "none"),
   leaderLeasesShow: wire.leaderLeasesShowRequest(1, 0),
   leaderLeasesSet: wire.leaderLeasesSetRequest(1, 0, null),
+  usage: [1, wire.Op.usage, 0, KEY, false],
   login: wire.loginRequest(1, 0, { kind: "connection" }),
   authChange: wire.authChangeRequest(1, 0, { kind: "userAdd", name: "root", password: Buffer.from("x") }),
   authQuery: wire.authQueryRequest(1, 0, { kind: "user", name: "nobody" }),

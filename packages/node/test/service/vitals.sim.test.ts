@@ -3,6 +3,7 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { MemberVitals } from "@raftkv/node";
 import { expect } from "chai";
+import { clientsOf } from "../../dist/service/node-service.js";
 import { put, write } from "../support/service-calls.js";
 import { asProtocol, outrunStopped, putMany } from "../support/simulated.js";
 
@@ -91,6 +92,16 @@ describe("the members' vitals", () => {
     simulate({ nodes: 3, partsOf: { n2: { logFormat: 6 } } }, async (cluster) => {
       await pause(2_000);
       expect(states(await ask(cluster, "n1"))).to.deep.equal({ n1: "answered", n2: "older", n3: "answered" });
+    }));
+
+  it("include the clients of the members that can be asked, and name the others (F10)", () =>
+    simulate({ nodes: 3, partsOf: { n2: { logFormat: 7 } } }, async (cluster) => {
+      await pause(2_000);
+      const missing = async () =>
+        (await cluster.inNode("n1", (_node, service) => clientsOf(service))).missing;
+      expect(await missing()).to.deep.equal(["n2"]);
+      cluster.kill("n3");
+      expect(await missing()).to.deep.equal(["n2", "n3"]);
     }));
 
   it("measure a wrong clock, and date its member's marks by the clock of the node that asks", () =>

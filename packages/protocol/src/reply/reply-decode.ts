@@ -9,6 +9,7 @@ import { leaderFromWire } from "../cluster/leader.js";
 import { leaderLeasesFromWire } from "../cluster/leader-leases.js";
 import { addressesFromWire, membersFromWire, newLeaderFromWire } from "../cluster/members.js";
 import type { MemberAddress } from "../cluster/members.js";
+import { usageFromWire } from "../cluster/usage.js";
 import { FrameReader } from "../wire/frame-reader.js";
 import { appendedFromWire, streamReplyFromWire } from "../stream/stream-replies.js";
 import { boolean, bytes, count, describe, integer, isCount, list, text, tuple } from "../wire/values.js";
@@ -259,6 +260,8 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
     case Op.leaderLeasesShow:
     case Op.leaderLeasesSet:
       return { requestId, op, leases: leaderLeasesFromWire(fields) };
+    case Op.usage:
+      return { requestId, op, report: usageFromWire(fields) };
     case Op.sessionClose:
     case Op.watchCancel:
       tuple(fields, 2, "a reply of two fields");

@@ -1,4 +1,5 @@
 import type { PastReply } from "../past/past-replies.js";
+import type { ClientLoads, WireUsage } from "../cluster/usage.js";
 import type { AuthReply } from "../auth/auth.js";
 import type { ErrorCode, ErrorFact } from "../error-codes.js";
 import type { LeaderHint } from "../errors.js";
@@ -241,6 +242,11 @@ export interface ErrorReply extends ReplyFields, Refusal {
   readonly op: typeof REPLY_ERROR;
 }
 
+export interface UsageReply extends ReplyFields {
+  readonly op: typeof Op.usage;
+  readonly report: WireUsage | ClientLoads;
+}
+
 export type Reply =
   | PutReply
   | GetReply
@@ -274,4 +280,5 @@ export type Reply =
   | KeyTimeToLiveReply
   | AuthReply
   | PastReply
+  | UsageReply
   | ErrorReply;

@@ -75,6 +75,7 @@ export const FIELDS: readonly (number | undefined)[] = [
   4, // revisionAt
   9, // undoCheck
   5, // undo
+  5, // usage
 ];
 
 /** These operations may have one more field than FIELDS specifies. */
@@ -196,6 +197,10 @@ function toRareBody(
       const changes = items.map((item) => wantKeyChange(item, limits));
       const isPartial = wantBoolean(fields[4], "whether it is partial");
       return { requestId, op, deadlineMs, undo: { kind: "undo", changes, isPartial } };
+    }
+    case Op.usage: {
+      const prefix = fields[3] === null ? null : wantBytes(fields[3], "key", limits.keyBytes);
+      return { requestId, op, deadlineMs, prefix, exact: wantBoolean(fields[4], "whether to be exact") };
     }
     case Op.expiryList: {
       const list = { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };

@@ -208,6 +208,13 @@ export interface UndoRequest extends RequestFields {
   readonly undo: Undo;
 }
 
+export interface UsageRequest extends RequestFields {
+  readonly op: typeof Op.usage;
+  /** Null asks for the clients instead of the folders. */
+  readonly prefix: Uint8Array | null;
+  readonly exact: boolean;
+}
+
 export type ClientRequest =
   | PastRequest
   | UndoRequest
@@ -242,7 +249,8 @@ export type ClientRequest =
   | MemberChangeRequest
   | LeaderTransferRequest
   | LeaderLeasesShowRequest
-  | LeaderLeasesSetRequest;
+  | LeaderLeasesSetRequest
+  | UsageRequest;
 
 /** An invalid request that the node must reject. The rest of its frame is unaffected. */
 export interface RefusedRequest {

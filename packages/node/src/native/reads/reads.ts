@@ -30,6 +30,8 @@ import type {
   TxnRequest,
   WireReply,
 } from "@raftkv/protocol";
+import { usageReply } from "@raftkv/protocol/internal";
+import type { ClientLoads, UsageRequest } from "@raftkv/protocol/internal";
 import { performance } from "@raftkv/protocol/timers";
 import { authorizeLeaseKeys, authorizeRead, rightsOf } from "../../auth/authorize.js";
 import { answerQuery, withoutAppendAccess } from "../../auth/queries.js";
@@ -50,6 +52,7 @@ import { pastReply } from "./past.js";
 
 /** The maximum size of the keys and values in one reply. The client requests further pages for the rest. */
 const RANGE_REPLY_BYTES = 1024 * 1024;
+const USAGE_SAMPLE_BYTES = 64 * 1024 * 1024;
 
 export type ReadOperation =
   | GetRequest
@@ -62,6 +65,7 @@ export type ReadOperation =
   | CatalogRequest
   | AuthQueryRequest
   | PastRequest
+  | UsageRequest
   | ListingRequest;
 
 type Answer = WireReply | RequestRefusal;
@@ -70,6 +74,7 @@ export interface ReadsOptions {
   readonly readPath: ReadPath;
   readonly limits: Limits;
   readonly requestTimeoutMs: number;
+  readonly clients: () => Promise<ClientLoads>;
 }
 
 export class Reads {
@@ -131,6 +136,8 @@ export class Reads {
       case Op.revisionAt:
       case Op.undoCheck:
         return pastReply(request, data, requester.login);
+      case Op.usage:
+        return this.#usage(request, data, context);
       case Op.authQuery: {
         const view = answerQuery(request.query, requester.login, machine.users);
         if ("code" in view) return view;
@@ -177,6 +184,29 @@ export class Reads {
     });
     const last = found.more ? entries.at(-1) : undefined;
     return expiryListReply(requestId, keys, last === undefined ? null : singleKey(last.key).end);
+  }
+
+  async #usage(
+    { exact, prefix, requestId }: UsageRequest,
+    { store }: ServingData,
+    context: ReadContext,
+  ): Promise<Answer> {
+    const sampleBytes = exact ? Infinity : USAGE_SAMPLE_BYTES;
+    let report = await (prefix === null
+      ? this.#options.clients()
+      : store.usage({ prefix, sampleBytes, isWanted: () => context.isWanted() }));
+    if (!context.isWanted()) return TOO_LATE;
+    // Both lists begin with their largest rows, so a report that exceeds a small frame loses the least.
+    for (
+      let rows = 512;
+      rows > 0 && replyBytes(usageReply(requestId, report)) > this.#options.limits.frameBytes;
+      rows >>= 1
+    )
+      report =
+        "folders" in report
+          ? { ...report, folders: report.folders.slice(0, rows) }
+          : { ...report, clients: report.clients.slice(0, rows) };
+    return usageReply(requestId, report);
   }
 
   async #lease(

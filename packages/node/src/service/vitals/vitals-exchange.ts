@@ -1,6 +1,8 @@
 import { CALENDAR_FORMAT } from "@raftkv/fsm";
 import { ProtocolError, encodeVitalsMessage } from "@raftkv/protocol";
 import type { VitalsMessage } from "@raftkv/protocol";
+import { byLoad } from "@raftkv/protocol/internal";
+import type { ClientLoad, ClientLoads } from "@raftkv/protocol/internal";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { InvariantViolation, serverId } from "raft-ts";
 import type { ServerId } from "raft-ts";
@@ -18,10 +20,13 @@ import type { PeerTransport } from "../../peer/transport.js";
 import { forAnybody } from "../status.js";
 import type { NodeStatus } from "../status.js";
 import type { Activity } from "./activity.js";
+import type { LoadLedger } from "./load-ledger.js";
 import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** A member that is stopped or overloaded delays the others' vitals by this long. */
 const ANSWER_MS = 400;
+/** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
+const CLIENTS_FORMAT = 8;
 
 /** `wallMs` is the member's wall clock, and `nowMs` the clock of its samples and marks. */
 type Report = Vitals & { readonly wallMs: number; readonly nowMs: number };
@@ -30,6 +35,7 @@ export interface VitalsExchangeOptions {
   readonly activity: Activity;
   readonly authority: Authority;
   readonly formation: Formation;
+  readonly ledger: LoadLedger;
   readonly logger: Logger;
   readonly peers: Pick<PeerTransport, "accepted" | "logFormatOf" | "send" | "whyUnreachable">;
   readonly space: Pick<DiskSpace, "hasSpare">;
@@ -44,7 +50,7 @@ export interface VitalsExchangeOptions {
 /** Asks the other members for their vitals, and answers their requests. Neither needs a leader or a majority. */
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;
-  readonly #waiting = new Map<number, (report: Report | null) => void>();
+  readonly #waiting = new Map<number, (json: string) => void>();
   /** The numbers start at the wall clock, so that a response to this node's previous process matches no request. */
   #lastPoll = Math.max(0, Math.floor(Date.now()));
 
@@ -63,13 +69,28 @@ export class VitalsExchange {
     ]);
   }
 
+  async clients(): Promise<ClientLoads> {
+    const { formation, ledger, peers } = this.#options;
+    const missing: string[] = [];
+    const lists = formation.members.map(async ({ name, serverId: id }) => {
+      if (name === formation.record.name) return ledger.list();
+      const canBeAsked = id !== null && (peers.logFormatOf(serverId(id)) ?? 0) >= CLIENTS_FORMAT;
+      const list = canBeAsked
+        ? await this.#poll(serverId(id), { kind: "clientsRequest" }, parseClients)
+        : null;
+      if (list === null) missing.push(name);
+      return list ?? [];
+    });
+    return { clients: (await Promise.all(lists)).flat().sort(byLoad), missing: missing.sort() };
+  }
+
   /** @throws if a response is malformed. The caller closes the connection (C6). */
   received(from: ServerId, message: VitalsMessage): void {
     const { group, poll } = message;
-    const { logger, onFailed, peers } = this.#options;
-    if (message.kind === "vitalsResponse") this.#waiting.get(poll)?.(parseReport(message.json));
+    const { ledger, logger, onFailed, peers } = this.#options;
+    if (message.kind === "vitalsResponse") this.#waiting.get(poll)?.(message.json);
     else
-      this.#report(message.seconds)
+      (message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#report(message.seconds))
         .then((report) => JSON.stringify(report))
         .then((json) =>
           peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
@@ -88,19 +109,34 @@ export class VitalsExchange {
       return { name, state: "unreachable", reason: peers.whyUnreachable(name) };
     // 0.1.0 and 0.2.0 would close the connection on receiving the request (F10).
     if (logFormat < CALENDAR_FORMAT) return { name, state: "older" };
-    const poll = (this.#lastPoll += 1);
     const askedMs = Date.now();
-    const report = await new Promise<Report | null>((resolve) => {
+    const report = await this.#poll(serverId(id), { kind: "vitalsRequest", seconds }, parseReport);
+    return report === null ? { name, state: "late" } : this.#answered(name, report, askedMs);
+  }
+
+  /** Resolves with null if the member is late. */
+  async #poll<Answer>(
+    member: ServerId,
+    question:
+      | { readonly kind: "vitalsRequest"; readonly seconds: number }
+      | { readonly kind: "clientsRequest" },
+    parse: (json: string) => Answer,
+  ): Promise<Answer | null> {
+    const poll = (this.#lastPoll += 1);
+    const answer = await new Promise<Answer | null>((resolve) => {
       const timer = setTimeout(() => resolve(null), ANSWER_MS);
-      this.#waiting.set(poll, (answer) => {
+      this.#waiting.set(poll, (json) => {
+        resolve(parse(json));
         clearTimeout(timer);
-        resolve(answer);
       });
-      const request = encodeVitalsMessage({ kind: "vitalsRequest", group: FIRST_GROUP, poll, seconds });
-      peers.send(serverId(id), "snapshot", request);
+      this.#options.peers.send(
+        member,
+        "snapshot",
+        encodeVitalsMessage({ ...question, group: FIRST_GROUP, poll }),
+      );
     });
     this.#waiting.delete(poll);
-    return report === null ? { name, state: "late" } : this.#answered(name, report, askedMs);
+    return answer;
   }
 
   #answered(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
@@ -153,4 +189,10 @@ function parseReport(json: string): Report {
   if (hasLists && typeof status?.name === "string" && typeof nowMs === "number" && typeof wallMs === "number")
     return report as Report;
   throw new ProtocolError("a member's vitals lack a field");
+}
+
+function parseClients(json: string): ClientLoad[] {
+  const list: unknown = JSON.parse(json);
+  if (Array.isArray(list) && !list.includes(null)) return list as ClientLoad[];
+  throw new ProtocolError("a member's clients are no list");
 }

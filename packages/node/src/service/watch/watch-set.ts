@@ -18,6 +18,7 @@ export interface WatchSetOptions {
   readonly replay: WatchGroup["replay"];
   /** Returns a refusal if the client has reached its limit of watches across all sets, otherwise null. */
   readonly whyNoMore: () => RequestRefusal | null;
+  readonly onEvents: (bytes: number) => void;
   readonly onCount: (change: 1 | -1) => void;
   readonly onClosed: (set: WatchSet) => void;
 }
@@ -107,7 +108,9 @@ export class WatchSet implements WatchGroup, EventSink {
       eventOf: (change, events, wantPrevious) => events.decoded(change, wantPrevious),
       bytesOf: eventBytes,
       tell: (events, moreOfRevision) => {
-        if (isOpen()) this.#sink.tell(watchId, events, moreOfRevision);
+        if (!isOpen()) return;
+        for (const event of events) this.#options.onEvents(eventBytes(event));
+        this.#sink.tell(watchId, events, moreOfRevision);
       },
       // The protocol builds its own progress marks from `seenThrough` and `syncedRevision`.
       progress: () => undefined,

@@ -146,6 +146,8 @@ export function drawRequest(client: Client, random: Random): Request {
     { what: "list streams", need: {}, send: (probe) => listStreams(client, probe) },
     { what: "list leases", need: {}, send: () => client.leases() },
     { what: "list users", need: { root: true }, send: () => client.auth.users() },
+    { what: "list clients", need: { root: true }, send: () => client.clients() },
+    { what: "count folders", need: { root: true }, send: () => client.usage(PREFIX, { exact: true }) },
     { what: "show root", need: { root: true }, send: () => client.auth.user("root") },
     { what: "change a role", need: { root: true }, send: () => changeMissingRole(client) },
   ]);

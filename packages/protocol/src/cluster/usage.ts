@@ -1,0 +1,100 @@
+// The operation `usage` tells what uses the cluster: which folders take its space, or which clients make its load.
+import { ProtocolError } from "../errors.js";
+import { Op } from "../op.js";
+import type { WireReply } from "../reply/reply-encode.js";
+import type { WireRequest } from "../request/request-encode.js";
+import { text, tuple } from "../wire/values.js";
+
+/** The requests and bytes of one author at one member, since that member started. */
+export interface ClientLoad {
+  readonly member: string;
+  /** Null for a client that has not logged in. */
+  readonly user: string | null;
+  /** The name and the IP address are null for "others", the authors for whom the member had no room. */
+  readonly name: string | null;
+  readonly address: string | null;
+  readonly reads: number;
+  readonly writes: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+}
+
+export interface ClientLoads {
+  /** Those with the most requests come first. */
+  readonly clients: readonly ClientLoad[];
+  /** The members that are down, or that run a version before 0.4.0. */
+  readonly missing: readonly string[];
+}
+
+/** The bytes are those of keys and values. Old versions are the replaced ones and the deletions in the history. */
+export interface UsageFigures {
+  readonly keys: number;
+  readonly liveBytes: number;
+  readonly oldVersions: number;
+  readonly oldBytes: number;
+}
+
+/** A folder's name has one character for each byte after the prefix. */
+export interface WireUsage {
+  readonly revision: number;
+  readonly isEstimate: boolean;
+  readonly total: UsageFigures;
+  readonly folders: readonly (UsageFigures & { readonly name: string })[];
+}
+
+/** A prefix of null asks for the clients. */
+export function usageRequest(
+  id: number,
+  deadlineMs: number,
+  prefix: Uint8Array | null,
+  exact: boolean,
+): WireRequest {
+  return [id, Op.usage, deadlineMs, prefix, exact];
+}
+
+/** The report is JSON, so that a later version can add figures. */
+export function usageReply(requestId: number, report: WireUsage | ClientLoads): WireReply {
+  return [requestId, Op.usage, JSON.stringify(report)];
+}
+
+/** Checks only the outline of the report. @throws {ProtocolError} */
+export function usageFromWire(fields: readonly unknown[]): WireUsage | ClientLoads {
+  const json = text(tuple(fields, 3, "the reply about usage")[2], "the report");
+  try {
+    const report = JSON.parse(json) as WireUsage | ClientLoads;
+    const rows: unknown = "folders" in report ? report.folders : report.clients;
+    if (Array.isArray(rows)) return report;
+  } catch {
+    // Anything but a JSON object is reported below.
+  }
+  throw new ProtocolError("the report about usage lists neither folders nor clients");
+}
+
+/**
+ * Returns what each author has added between two samples, summed over the members, with the most requests first. Both
+ * samples must be of the same members.
+ */
+export function loadBetween(
+  before: readonly ClientLoad[],
+  now: readonly ClientLoad[],
+): Omit<ClientLoad, "member">[] {
+  const authorOf = ({ address, name, user }: ClientLoad): string => JSON.stringify([user, name, address]);
+  const earlier = new Map(before.map((load) => [load.member + authorOf(load), load]));
+  const sums = new Map<string, Omit<ClientLoad, "member">>();
+  for (const load of now) {
+    const [{ address, name, user }, author] = [load, authorOf(load)];
+    const old = earlier.get(load.member + author);
+    const sum = { user, name, address, reads: 0, writes: 0, bytesIn: 0, bytesOut: 0, ...sums.get(author) };
+    // A count that has fallen began anew, because the member restarted or had forgotten the author.
+    const base = COUNTS.every((count) => load[count] >= (old?.[count] ?? 0)) ? old : undefined;
+    for (const count of COUNTS) sum[count] += load[count] - (base?.[count] ?? 0);
+    sums.set(author, sum);
+  }
+  return [...sums.values()].sort(byLoad);
+}
+
+const COUNTS = ["reads", "writes", "bytesIn", "bytesOut"] as const;
+
+export function byLoad(one: Omit<ClientLoad, "member">, other: Omit<ClientLoad, "member">): number {
+  return other.reads + other.writes - one.reads - one.writes || other.bytesOut - one.bytesOut;
+}
