@@ -1,4 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
+import { Clients } from "./clients.js";
 import { Cluster } from "./cluster/cluster.js";
 import { Keys } from "./keys/keys.js";
 import { Leases } from "./leases.js";
@@ -19,6 +20,7 @@ const VIEWS = [
   { name: "streams", title: "Streams", View: Streams },
   { name: "queues", title: "Queues", View: Queues },
   { name: "leases", title: "Leases", View: Leases },
+  { name: "clients", title: "Clients", View: Clients },
   { name: "members", title: "Members", View: Members },
 ];
 /** The session is checked at once whenever another call fails, so its own poll can be rare. */

@@ -12,11 +12,13 @@ import { Key } from "./key.js";
 import { useListing } from "./listing.js";
 import { RecentlyDeleted } from "./past.js";
 import { DeletePrefix, ExportPrefix } from "./prefix.js";
+import { Sizes } from "./sizes.js";
 
 export function Keys({ params }: { params: Params }) {
   const { find = "", from = "", key, prefix = "" } = params;
   const { isReadOnly, isRoot } = useSession();
   const [round, setRound] = useState(0);
+  const [showsSizes, showSizes] = useState(false);
   const [asking, ask] = useState<{ readonly about: "delete" | "export"; readonly prefix: string } | null>(
     null,
   );
@@ -39,6 +41,11 @@ export function Keys({ params }: { params: Params }) {
         <div class="bar">
           <Path prefix={prefix} />
           <button onClick={reload}>Refresh</button>
+          {isRoot && (
+            <button aria-pressed={showsSizes} onClick={() => showSizes(!showsSizes)}>
+              Sizes
+            </button>
+          )}
           <button onClick={() => ask({ about: "export", prefix })}>Export…</button>
           {!isReadOnly && (isRoot || may.remove) && prefix !== "" && (
             <button onClick={() => ask({ about: "delete", prefix })}>Delete all…</button>
@@ -49,6 +56,7 @@ export function Keys({ params }: { params: Params }) {
             </a>
           )}
         </div>
+        {showsSizes && <Sizes key={round} prefix={prefix} />}
         <form
           class="bar"
           role="search"

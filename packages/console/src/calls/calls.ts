@@ -7,6 +7,7 @@ import { PAST_CALLS } from "./past.js";
 import { QUEUE_CALLS } from "./queues.js";
 import { SESSION_CALLS } from "./session.js";
 import { STREAM_CALLS } from "./streams.js";
+import { USAGE_CALLS } from "./usage.js";
 
 /** Every call of the page, by the name in its path. The calls are private to the page, and may change with it. */
 export const CALLS = {
@@ -19,4 +20,5 @@ export const CALLS = {
   ...QUEUE_CALLS,
   ...LEASE_CALLS,
   ...MEMBER_CALLS,
+  ...USAGE_CALLS,
 };
