@@ -8,15 +8,16 @@ import { putCommand } from "./kv/put.js";
 import { rangeCommand } from "./kv/range.js";
 import { txnCommand } from "./kv/txn.js";
 import { undeleteCommand, undoCommand } from "./kv/undo.js";
+import { usageCommand } from "./kv/usage.js";
 import { watchCommand } from "./kv/watch.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
-  commands.push(historyCommand, undoCommand, undeleteCommand);
+  commands.push(historyCommand, undoCommand, undeleteCommand, usageCommand);
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);
   return built.demandCommand(
     1,
-    "kv needs a command: put, get, del, incr, range, watch, txn, history, undo or undelete",
+    "kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete or usage",
   );
 }

@@ -12,22 +12,29 @@ import { say, sayJson } from "../output/output.js";
 import { endWithReader } from "../output/reader-gone.js";
 import { awaitNewPassword, findLogin, latestLogin } from "../connect/login.js";
 import { findTls, latestTls } from "../connect/tls.js";
+import { clientFiguresOf, clientLines } from "../top/clients.js";
 import { figuresOf } from "../top/figures.js";
-import type { ClusterFigures } from "../top/figures.js";
 import { Sampler } from "../top/sample.js";
 import type { NodeSample } from "../top/sample.js";
 import { Screen } from "../top/screen.js";
 import { emphasized, viewLines } from "../top/view.js";
+import type { ViewSize } from "../top/view.js";
 import { clusterOptions, flagOption, timeoutOption } from "../input/shared-options.js";
 
 interface TopOptions extends ClusterOptions {
   readonly interval: string;
   readonly once: boolean;
+  readonly clients: boolean;
 }
 
 const UNLIMITED = { columns: Infinity, rows: Infinity };
 
 type Take = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;
+
+interface View<Figures> {
+  readonly figuresOf: (before: readonly NodeSample[], now: readonly NodeSample[]) => Figures;
+  readonly linesOf: (figures: Figures, size: ViewSize) => readonly string[];
+}
 
 /** Returns a function that samples the nodes. It picks up rotated certificates and passwords from their files. */
 async function sampling(context: Context, argv: TopOptions): Promise<Take> {
@@ -41,7 +48,7 @@ async function sampling(context: Context, argv: TopOptions): Promise<Take> {
     tls = latestTls(argv, context, tls);
     sampler.renew(tls, login);
     try {
-      const sample = await sampler.take();
+      const sample = await sampler.take(argv.clients);
       hasWorked = true;
       return sample;
     } catch (error) {
@@ -54,19 +61,25 @@ async function sampling(context: Context, argv: TopOptions): Promise<Take> {
   };
 }
 
-async function run(context: Context, argv: TopOptions): Promise<ExitCode> {
+function run(context: Context, argv: TopOptions): Promise<ExitCode> {
+  return argv.clients
+    ? show(context, argv, { figuresOf: clientFiguresOf, linesOf: clientLines })
+    : show(context, argv, { figuresOf, linesOf: viewLines });
+}
+
+async function show<Figures>(context: Context, argv: TopOptions, view: View<Figures>): Promise<ExitCode> {
   const intervalMs = parseDuration("--interval", argv.interval);
   const take = await sampling(context, argv);
   if (context.out.isTTY === true && !argv.once && !argv.json)
-    return live(context, take, intervalMs, namedCluster(argv, context.env));
+    return live(context, { ...view, take }, intervalMs, namedCluster(argv, context.env));
   if (argv.json && !argv.once) endWithReader(context);
   let before = await reached(take, context, argv);
   do {
     await sleep(intervalMs);
     const now = argv.once ? await reached(take, context, argv) : await take();
-    const figures = figuresOf(before, now);
+    const figures = view.figuresOf(before, now);
     if (argv.json) sayJson(context, figures);
-    else for (const line of viewLines(figures, UNLIMITED)) say(context, line);
+    else for (const line of view.linesOf(figures, UNLIMITED)) say(context, line);
     before = now;
   } while (argv.json && !argv.once);
   return EXIT.done;
@@ -85,18 +98,18 @@ async function reached(take: Take, context: Context, argv: TopOptions): Promise<
 }
 
 /** Shows the live view until the user quits or a signal arrives. It keeps running while the cluster is down. */
-async function live(
+async function live<Figures>(
   context: Context,
-  take: Take,
+  view: View<Figures> & { readonly take: Take },
   intervalMs: number,
   wanted: string | null,
 ): Promise<ExitCode> {
   const quit = new AbortController();
-  let shown: ClusterFigures | null = null;
+  let shown: Figures | null = null;
   const draw = (screen: Screen): void => {
     const { columns, rows } = screen.size;
     const foot = `every ${intervalMs} ms; q quits`.slice(0, columns);
-    const lines = shown === null ? ["asking the nodes …"] : viewLines(shown, { columns, rows: rows - 1 });
+    const lines = shown === null ? ["asking the nodes …"] : view.linesOf(shown, { columns, rows: rows - 1 });
     const empty = Math.max(0, rows - 1 - lines.length);
     const body = lines.map((line) => emphasized(line, columns));
     screen.draw([...body, ...Array.from({ length: empty }, () => ""), foot]);
@@ -109,13 +122,13 @@ async function live(
     draw(screen);
     let before: readonly NodeSample[] = [];
     while (!quit.signal.aborted) {
-      const now = await Promise.race([aborted(quit.signal), take(quit.signal)]);
+      const now = await Promise.race([aborted(quit.signal), view.take(quit.signal)]);
       if (now === null) break;
       requireOneCluster(
         now.map(({ row }) => row),
         wanted,
       );
-      shown = figuresOf(before, now);
+      shown = view.figuresOf(before, now);
       before = now;
       draw(screen);
       await sleep(intervalMs, null, { signal: quit.signal }).catch(() => null);
@@ -142,11 +155,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("timeout", timeoutOption("1s", "how long to wait for each node"))
         .option("interval", timeoutOption("1s", "the refresh interval"))
         .option("once", flagOption("print one interval's figures and exit (the default in a pipe)"))
+        .option("clients", flagOption("show which clients make the load, instead of the members"))
         .epilogue(
           "Press q or Ctrl-C to quit. Rates and latencies cover the last interval. Lag is in log entries, as " +
             "reported by the leader. --json prints one object per interval.",
         )
         .example("$0 top", "a live view of every member")
+        .example("$0 top --clients", "the busiest clients, by user, name and address")
         .example("$0 top --once --interval 5s", "averages over five seconds, printed once")
         .example("$0 top --json | jq .writesPerSecond", "one number per second"),
     chosen.runs(run),

@@ -1,10 +1,13 @@
+import type { ClientLoad } from "@raftkv/node/internal/light";
 import { probeMetrics } from "../connect/probe.js";
+import type { Probe } from "../connect/probe.js";
 import type { Endpoint } from "../connect/endpoints.js";
 import type { Login } from "../connect/login.js";
 import { requireAccess, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
 import { throughOf } from "../connect/node-warnings.js";
 import type { Tls } from "../connect/tls.js";
+import { probeClients } from "./clients.js";
 import { MetricsText } from "./metrics-text.js";
 
 export interface NodeSample {
@@ -13,6 +16,8 @@ export interface NodeSample {
   readonly atMs: number;
   /** Null if the node was unreachable. */
   readonly metrics: MetricsText | null;
+  /** A sample of the clients has these in place of the metrics. */
+  readonly clients?: Probe<readonly ClientLoad[]>;
 }
 
 async function sampleNode(
@@ -55,15 +60,20 @@ export class Sampler {
     this.#login = login;
   }
 
-  async take(): Promise<readonly NodeSample[]> {
-    const rows = await readNodeRows(this.#endpoints, {
-      timeoutMs: this.#timeoutMs,
-      tls: this.#tls,
-      login: this.#login,
-    });
+  async take(ofClients = false): Promise<readonly NodeSample[]> {
+    const question = { timeoutMs: this.#timeoutMs, tls: this.#tls, login: this.#login };
+    const rows = await readNodeRows(this.#endpoints, question);
     requireAccess(rows);
     if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#known(rows);
-    return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
+    if (!ofClients)
+      return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
+    return Promise.all(
+      rows.map(async (row) => {
+        const clients = await probeClients(row, question);
+        if (!clients.ok) requireAccess([clients]);
+        return { row, atMs: performance.now(), metrics: null, clients };
+      }),
+    );
   }
 
   /** Returns the given endpoints plus the current members that reachable nodes report. */

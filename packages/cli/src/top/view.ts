@@ -3,7 +3,7 @@ import type { ClusterFigures, NodeFigures } from "./figures.js";
 const UNKNOWN = "-";
 const KIB = 1_024;
 
-function shownCount(value: number | null): string {
+export function shownCount(value: number | null): string {
   return value === null ? UNKNOWN : Math.round(value).toLocaleString("en-US");
 }
 
@@ -14,7 +14,7 @@ function shownMs(value: number | null): string {
   return `${value < 10 ? value.toFixed(2) : value.toFixed(0)} ms`;
 }
 
-function shownBytes(value: number | null): string {
+export function shownSize(value: number | null): string {
   if (value === null) return UNKNOWN;
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
   let left = value;
@@ -35,14 +35,14 @@ function shownRole({ reachable, role, witness }: NodeFigures): string {
   return `${role ?? UNKNOWN}${witness === true ? " (w)" : ""}`;
 }
 
-interface Column {
+export interface Column<Row> {
   readonly head: string;
   readonly isText?: boolean;
-  readonly cell: (node: NodeFigures) => string;
+  readonly cell: (row: Row) => string;
 }
 
 /** The columns in order of importance. A narrow terminal shows only the first ones. */
-const COLUMNS: readonly Column[] = [
+const COLUMNS: readonly Column<NodeFigures>[] = [
   { head: "node", isText: true, cell: ({ name }) => name ?? UNKNOWN },
   { head: "role", isText: true, cell: shownRole },
   { head: "term", cell: ({ term }) => term?.toString() ?? UNKNOWN },
@@ -50,9 +50,9 @@ const COLUMNS: readonly Column[] = [
   { head: "writes/s", cell: ({ writesPerSecond }) => shownCount(writesPerSecond) },
   { head: "reads/s", cell: ({ readsPerSecond }) => shownCount(readsPerSecond) },
   { head: "fsync p99", cell: ({ syncP99Ms }) => shownMs(syncP99Ms) },
-  { head: "store", cell: ({ storeBytes }) => shownBytes(storeBytes) },
-  { head: "log", cell: ({ logBytes }) => shownBytes(logBytes) },
-  { head: "mem", cell: ({ memoryBytes }) => shownBytes(memoryBytes) },
+  { head: "store", cell: ({ storeBytes }) => shownSize(storeBytes) },
+  { head: "log", cell: ({ logBytes }) => shownSize(logBytes) },
+  { head: "mem", cell: ({ memoryBytes }) => shownSize(memoryBytes) },
   { head: "cpu", cell: ({ cpuPercent }) => shownPercent(cpuPercent) },
   { head: "applied", cell: ({ applied }) => applied?.toString() ?? UNKNOWN },
   { head: "keys", cell: ({ keys }) => shownCount(keys) },
@@ -63,10 +63,14 @@ const COLUMNS: readonly Column[] = [
 ];
 const GAP = "  ";
 
-function table(nodes: readonly NodeFigures[], width: number): readonly string[] {
-  const lines = [""].concat(nodes.map(() => ""));
-  for (const [at, { cell, head, isText }] of COLUMNS.entries()) {
-    const texts = [head.toUpperCase(), ...nodes.map(cell)];
+export function table<Row>(
+  columns: readonly Column<Row>[],
+  rows: readonly Row[],
+  width: number,
+): readonly string[] {
+  const lines = [""].concat(rows.map(() => ""));
+  for (const [at, { cell, head, isText }] of columns.entries()) {
+    const texts = [head.toUpperCase(), ...rows.map(cell)];
     const wide = Math.max(...texts.map((text) => text.length));
     const gap = at === 0 ? "" : GAP;
     if ((lines[0]?.length ?? 0) + gap.length + wide > width) break;
@@ -96,7 +100,7 @@ function summary(figures: ClusterFigures): readonly string[] {
 function streamLines({ recordsPerSecond, streamBytes, streams }: ClusterFigures): readonly string[] {
   if (streams === null || streams === 0) return [];
   return [
-    `streams ${shownCount(streams)} (${shownBytes(streamBytes)}), records/s ${shownCount(recordsPerSecond)}`,
+    `streams ${shownCount(streams)} (${shownSize(streamBytes)}), records/s ${shownCount(recordsPerSecond)}`,
   ];
 }
 
@@ -111,7 +115,7 @@ export function viewLines(figures: ClusterFigures, { columns, rows }: ViewSize):
   const reasons = down.map(
     ({ endpoint, name, reason }) => `${name ?? endpoint} is down: ${reason ?? "unknown"}`,
   );
-  const lines = [...summary(figures), "", ...table(figures.nodes, columns)];
+  const lines = [...summary(figures), "", ...table(COLUMNS, figures.nodes, columns)];
   if (reasons.length > 0) lines.push("", ...reasons);
   return lines.slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
 }
@@ -121,6 +125,6 @@ const BOLD = "\u001b[1m";
 const PLAIN = "\u001b[0m";
 
 export function emphasized(line: string, columns: number): string {
-  if (line.startsWith("NODE ")) return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
+  if (/^NODE +ROLE|^CLIENT +WRITES/.test(line)) return `${REVERSE}${line.padEnd(columns)}${PLAIN}`;
   return / DOWN | is down: |no leader/.test(line) ? `${BOLD}${line}${PLAIN}` : line;
 }
