@@ -266,7 +266,7 @@ describe("raftkv top", () => {
   it("counts what etcd's clients ask, once each, whichever member they ask", async () => {
     const { name: leader } = await cluster.settled();
     const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()), 15_000, null);
-    const before = await sampler.take();
+    const before = (await sampler.take()).map((each) => ({ ...each, atMs: 0 }));
     const call = async (name: string, path: string) =>
       (
         await fetch(`http://${cluster.endpoint(name)}/v3/kv/${path}`, {
@@ -276,10 +276,7 @@ describe("raftkv top", () => {
       ).text();
     for (const name of [leader, leader === "n3" ? "n2" : "n3"])
       for (const path of ["put", "range", "range"]) await call(name, path);
-    const after = (await sampler.take()).map((each, at) => ({
-      ...each,
-      atMs: (before[at]?.atMs ?? 0) + 1_000,
-    }));
+    const after = (await sampler.take()).map((each) => ({ ...each, atMs: 1_000 }));
     expect(figuresOf(before, after)).to.include({ writesPerSecond: 2, readsPerSecond: 4 });
   });
 
