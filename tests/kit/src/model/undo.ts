@@ -9,7 +9,7 @@ export function undo(
   world: World,
   lastChange: (key: Uint8Array) => number,
 ): UndoVerdict[] {
-  const verdicts = changes.map((change) => verdictOf(change, world, lastChange(change.key)));
+  const verdicts = changes.map((change) => undoVerdict(change, world, lastChange(change.key)));
   if (!isPartial && verdicts.some((verdict) => verdict !== "restore" && verdict !== "done")) return verdicts;
   for (const [at, { key, revision }] of changes.entries()) {
     if (verdicts[at] !== "restore") continue;
@@ -20,7 +20,11 @@ export function undo(
   return verdicts;
 }
 
-function verdictOf({ key, revision }: KeyChange, world: World, lastChange: number): UndoVerdict {
+export function undoVerdict(
+  { key, revision }: KeyChange,
+  world: Pick<World, "elapsedMs" | "floor" | "keys" | "keysAt" | "streams">,
+  lastChange: number,
+): UndoVerdict {
   if (revision <= world.floor) return "compacted";
   if (lastChange < revision) return "changed";
   const [now, wanted] = [world.keys.get(key), world.keysAt(revision - 1).get(key)];

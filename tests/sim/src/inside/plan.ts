@@ -30,6 +30,8 @@ const WITHOUT_HISTORY = [
   "consumer",
   "history",
   "retention",
+  "past",
+  "past-users",
   "queue",
 ];
 /** With these settings, a member needs a snapshot after almost every fault. */

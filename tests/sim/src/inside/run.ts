@@ -9,6 +9,7 @@ import { last } from "./faults/fault.js";
 import type { Scene } from "./faults/fault.js";
 import { Ledger } from "./ledger/ledger.js";
 import { reportTo } from "./ledger/probe.js";
+import { checkStamps, readStamps } from "./ledger/replica-stamps.js";
 import { Operator } from "./operator.js";
 import { calmMachine, drawMachine, drawNetwork, drawPlan } from "./plan.js";
 import type { Plan } from "./plan.js";
@@ -136,6 +137,13 @@ async function play(
   }
   await load.close();
   await compareReplicas(cluster);
+  // The state hash omits the stamps (F16).
+  for (const name of cluster.names) {
+    const { read } = await until(`${name} shows its stamps`, async () => ({
+      read: await readStamps(cluster, stage.ledger, name),
+    }));
+    if (read !== null) checkStamps(stage.ledger, read);
+  }
 }
 
 async function nemesis(scene: Scene): Promise<void> {

@@ -14,7 +14,11 @@ function before(file: string, original: string, added: string): Patch {
 
 export const PROBE_PATCHES: readonly Patch[] = [
   before(MACHINE, "export class StateMachine {", IMPORT),
-  { file: MACHINE, original: "store.attachGroup({", replacement: "probe.attach(store, state, {" },
+  {
+    file: MACHINE,
+    original: "store.attachGroup({",
+    replacement: "probe.attach({ past: this.past, state, store }, {",
+  },
   before(
     MACHINE,
     "results.push(result);",

@@ -6,6 +6,7 @@ import type { Patch } from "@raftkv/kit/sim";
  * be derived from the constant while its module loads.
  */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
+  ["client/src/past/undo.ts", "STEP_CHANGES_MAX", 1, 3],
   ["client/src/queue/backlog.ts", "PAGE_ENTRIES", 1, 3],
   ["client/src/queue/backlog.ts", "WINDOW_ENTRIES_MAX", 2, 6],
   ["client/src/queue/clock.ts", "FRESH_MS", 1_000],
@@ -14,6 +15,8 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["fsm/src/apply/loading.ts", "LEASES_AT_ONCE", 1, 2],
   ["fsm/src/apply/selection.ts", "PAGE.limit", 2],
   ["fsm/src/apply/txn-view.ts", "NOTED_KEYS_MAX", 0, 3],
+  ["fsm/src/past/history.ts", "PAGE_VERSIONS", 3, 50],
+  ["fsm/src/past/past-reads.ts", "CHECKED_CHANGES_MAX", 1, 3],
   ["fsm/src/state/due-queue.ts", "REMOVED_MIN", 2],
   ["fsm/src/state/items-sample.ts", "SLICE_BYTES", 1, 64],
   ["fsm/src/stream/stream-change.ts", "DELETE_CHUNKS_MAX", 1, 3],
@@ -29,6 +32,8 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["store/src/checkpoint/return-to-checkpoint.ts", "RECORDS_PER_READ", 1, 8],
   ["store/src/checkpoint/small-state.ts", "BYTES_PER_TURN", 64],
   ["store/src/mutation-batch.ts", "NOTED_CHANGES_MAX", 4],
+  ["store/src/read/past.ts", "CHANGES_PER_READ", 2],
+  ["store/src/read/past.ts", "PAGE_KEYS", 3, 8],
   ["store/src/store.ts", "WRITING_TURN_MS", 0],
   ["node/src/group/catch-up.ts", "FAR_ENTRIES", 0, 1, 5],
   ["node/src/group/catch-up.ts", "UNAPPLIED_MAX", 0, 8],

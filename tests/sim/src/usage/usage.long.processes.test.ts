@@ -4,7 +4,6 @@ import { readSurface } from "./surface.js";
 
 const NO_TLS = "the simulated network has no TLS";
 /** What no workload can use, and why. */
-const NO_WORKLOAD = "its workload is not written yet";
 const EXEMPT: Readonly<Record<string, string>> = {
   "ConnectOptions.tls": NO_TLS,
   "TlsOptions.ca": NO_TLS,
@@ -12,20 +11,6 @@ const EXEMPT: Readonly<Record<string, string>> = {
   "TlsOptions.key": NO_TLS,
   "TlsOptions.rejectUnauthorized": NO_TLS,
   "TlsOptions.serverName": NO_TLS,
-  "Client.history": NO_WORKLOAD,
-  "Client.revisionAt": NO_WORKLOAD,
-  "Client.undo": NO_WORKLOAD,
-  "Client.undelete": NO_WORKLOAD,
-  "HistoryOptions.since": NO_WORKLOAD,
-  "HistoryOptions.toRevision": NO_WORKLOAD,
-  "HistoryOptions.limit": NO_WORKLOAD,
-  "HistoryOptions.deleted": NO_WORKLOAD,
-  "UndoOptions.partial": NO_WORKLOAD,
-  "UndoOptions.dryRun": NO_WORKLOAD,
-  "UndoOptions.onProgress": NO_WORKLOAD,
-  "UndeleteOptions.since": NO_WORKLOAD,
-  "UndeleteOptions.until": NO_WORKLOAD,
-  "UndeleteOptions.by": NO_WORKLOAD,
   tlsErrorOfAnswer: NO_TLS,
   dialErrorOf: "it only words the error of a connection that a program has opened without the client",
 };
@@ -36,6 +21,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
  */
 const RUNS = [
   ["history", "none", 2],
+  ["past", "none", 5],
   ["retention", "none", 5],
   ["users", "none", 2],
   ["mirror", "leases,transfer", 5],

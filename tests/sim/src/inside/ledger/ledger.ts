@@ -2,13 +2,15 @@ import { NO_SESSION, decode } from "@raftkv/fsm";
 import type { Catalog, Command, CommandResult } from "@raftkv/fsm";
 import { Model, trimPointOf } from "@raftkv/kit/model";
 import type { ModelChange, ModelKeys, ModelStreams } from "@raftkv/kit/model";
-import type { World } from "@raftkv/kit/sim";
+import type { Machine, World } from "@raftkv/kit/sim";
 import type { SmallStateSlices, Store } from "@raftkv/store";
 import { agrees, shown } from "./agrees.js";
-import type { Application, SmallState, Written } from "./probe.js";
+import type { Application, Replica, SmallState, Written } from "./probe.js";
+import { Stamps } from "./stamps.js";
 
 /** Encoding the small state is too slow for every entry, so the replicas are compared at every such index. */
 const COMPARED_EVERY = 32;
+const STAMPS_FORMAT = 8;
 
 /** An entry of the log, and the model's state after it. */
 export interface Step {
@@ -38,6 +40,11 @@ export class Ledger {
   readonly model = new Model();
   /** The step of index 0 is the empty cluster. */
   readonly steps: Step[] = [];
+  readonly stamps = new Stamps();
+  /** The last time at which a replica was seen in a log format without stamps. */
+  unstampedAtMs = 0;
+  /** The latest replica of each process. */
+  readonly #replicas = new WeakMap<object, Replica>();
   readonly #world: World;
   /** The pieces of the small state at some indexes, as the first replica had them. */
   readonly #states = new Map<number, ReadonlyMap<string, string>>();
@@ -51,8 +58,15 @@ export class Ledger {
     return this.steps.at(-1) as Step;
   }
 
+  replicaOf({ process }: Machine): Replica | undefined {
+    return process === null ? undefined : this.#replicas.get(process);
+  }
+
   /** A store that returns to its checkpoint, or that comes from a snapshot, must hold the state of its index (S3, S10). */
-  opened(store: Store, state: SmallState): void {
+  opened(replica: Replica): void {
+    const { past, state, store } = replica;
+    if (this.#world.current !== null) this.#replicas.set(this.#world.current, replica);
+    if (!past.hasStamps) this.unstampedAtMs = this.#world.nowMs;
     const { index } = store.applied;
     this.#comparePosition("after opening its store", store, state, this.steps[index] ?? this.last);
     this.#compareState("after opening its store", index, state.encode(Infinity));
@@ -85,7 +99,7 @@ export class Ledger {
       this.#compareState("while applying", entry.index, state.encode(Infinity));
   }
 
-  #feed({ command: allowed, denial, entry, result }: Application, changes: number): Step {
+  #feed({ command: allowed, denial, entry, result, state }: Application, changes: number): Step {
     const { model } = this;
     const { bodyFrom, end, index, source, term } = entry;
     while (model.index < index - 1) {
@@ -98,10 +112,15 @@ export class Ledger {
     this.#checkProposal(command);
     const given = denial ?? (command.kind === "authChange" ? result : null);
     const { keys } = model;
+    const hasStamps = model.settings.logFormat >= STAMPS_FORMAT;
     // The seed decides how many chunks an entry deletes, so the model demands only that it makes progress.
     const chunksMax = Math.max(1, changes);
     const expected = model.apply({ term, command, envelope, stampMs, chunksMax, ...(given && { given }) });
-    return this.#note(command, expected, model.keys === keys ? [] : model.keys.changes);
+    const step = this.#note(command, expected, model.keys === keys ? [] : model.keys.changes);
+    const name = state.users.numbered(envelope.user ?? 0)?.name;
+    const user = name === undefined ? null : Buffer.from(name, "latin1").toString();
+    this.stamps.note(step, { client: envelope.client, user, logTimeMs: model.logTimeMs, hasStamps });
+    return step;
   }
 
   /** Replicas trim as far as the leader says, so the leader must not ask for more than the stream's limits allow. */

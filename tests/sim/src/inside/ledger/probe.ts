@@ -1,5 +1,5 @@
 // The product calls these functions, through the patches in patches/probes.ts.
-import type { Command, CommandResult, CommittedEntry, Refused } from "@raftkv/fsm";
+import type { Command, CommandResult, CommittedEntry, Refused, StateMachine, UsersView } from "@raftkv/fsm";
 import { runningWorld } from "@raftkv/kit/sim";
 import type { World } from "@raftkv/kit/sim";
 import type { MutationBatch, PlacedPut, SmallStateSlices, Store } from "@raftkv/store";
@@ -7,7 +7,14 @@ import type { Ledger } from "./ledger.js";
 
 export interface SmallState {
   readonly elapsedMs: number;
+  readonly users: UsersView;
   encode(sliceBytes: number): SmallStateSlices;
+}
+
+export interface Replica {
+  readonly past: StateMachine["past"];
+  readonly state: SmallState;
+  readonly store: Store;
 }
 
 /** An entry that a replica has just applied. */
@@ -41,8 +48,9 @@ function ledger(): Ledger {
   return ledgers.get(runningWorld() as World) as Ledger;
 }
 
-export function attach(store: Store, state: SmallState, group: Parameters<Store["attachGroup"]>[0]): void {
-  ledger().opened(store, state);
+export function attach(replica: Replica, group: Parameters<Store["attachGroup"]>[0]): void {
+  const { state, store } = replica;
+  ledger().opened(replica);
   const smallState = (): SmallStateSlices => ledger().sampled(store, state, group.smallState());
   store.attachGroup({ ...group, smallState });
 }

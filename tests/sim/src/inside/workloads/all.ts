@@ -6,6 +6,7 @@ import { startDeadJobs } from "./dead-jobs.js";
 import { startElection } from "./election.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
+import { past, pastUsers } from "./past/past.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { users } from "./users/users.js";
@@ -50,11 +51,14 @@ export const WORKLOADS: readonly Workload[] = [
   history,
   retention,
   mirror,
+  past,
+  pastUsers,
 ];
 
-/** The `users` workload starts first, and runs only beside workloads whose clients all get its login from the load. */
+/** A workload with a login starts first, and runs only beside workloads whose clients all get that from the load. */
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
-  if (!drawn.includes(users)) return drawn;
+  const first = drawn.find(({ login }) => login !== undefined);
+  if (first === undefined) return drawn;
   const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");
-  return [users, ...drawn.filter(({ name }) => withLogin.includes(name))];
+  return [first, ...drawn.filter(({ name }) => withLogin.includes(name))];
 }

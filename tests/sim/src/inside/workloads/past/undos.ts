@@ -1,0 +1,190 @@
+// The ledger judges each undo command. These checks judge which commands the client sends, and what it reports.
+import { RaftKvError } from "@raftkv/client";
+import type { UndeleteOptions, UndoOptions, UndoProgress, UndoResult } from "@raftkv/client";
+import { contains, undoVerdict } from "@raftkv/kit/model";
+import type { Author } from "@raftkv/protocol";
+import { shown } from "../../ledger/agrees.js";
+import type { Step } from "../../ledger/ledger.js";
+import { seenBy } from "../../ledger/stamps.js";
+import { lacksChanges, placesOf } from "./reads.js";
+import { KEYS, QUEUE_KEY, drawChange, drawKeys, drawTime, statesSince, textOf, viewerOf } from "./scene.js";
+import type { Actor, Scene } from "./scene.js";
+
+const AUTHORS = ["ann", "bob", "shop", "laptop", "bob@laptop", "etcd", "root", "nobody", "10.0.0.1"];
+
+/** What a call means, judged after its answer. */
+interface Meaning {
+  /** Returns each revision whose change of the key the call may select in this state. 0 means none. */
+  select(key: Uint8Array, state: Step): number[];
+  readonly mayFailWith: Readonly<Record<string, boolean>>;
+  readonly mustFail: boolean;
+}
+
+export function undo(scene: Scene, actor: Actor): Promise<void> {
+  const { ledger } = scene;
+  const step = drawChange(scene, actor.random)?.step;
+  if (step === undefined) return Promise.resolve();
+  const revision = actor.random.chance(0.02) ? step.revision + 1_000_000 : step.revision;
+  return revert(
+    scene,
+    actor,
+    { undo: revision },
+    (options) => actor.client.undo(revision, options),
+    (from) => ({
+      select: (key) => [ledger.stamps.lastChange(key, revision)?.step === step ? revision : 0],
+      mayFailWith: { COMPACTED: revision <= ledger.last.floor, FUTURE_REVISION: revision > from.revision },
+      mustFail: revision <= from.floor || revision > ledger.last.revision,
+    }),
+  );
+}
+
+export function undelete(scene: Scene, actor: Actor): Promise<void> {
+  const { ledger } = scene;
+  const { client, random } = actor;
+  const { keys, range } = drawKeys(random);
+  const [since, until] = [drawTime(scene, random), drawTime(scene, random)].sort((a, b) => +a - +b) as [
+    Date,
+    Date,
+  ];
+  const filter: UndeleteOptions = {
+    ...((typeof keys !== "string" || random.chance(0.5)) && { since }),
+    ...(random.chance(0.3) && { until }),
+    ...(random.chance(0.4) && { by: random.pick(AUTHORS) }),
+  };
+  const mean = (from: Step): Meaning => {
+    const [first, last] = [filter.since, filter.until].map((time) => time && placesOf(scene, time, from));
+    const afters = first?.map(({ revision }) => revision) ?? [0];
+    const upTos = last?.map(({ revision }) => revision) ?? [Infinity];
+    const isGone = (floor: number) => (place: Parameters<typeof lacksChanges>[0]) =>
+      lacksChanges(place) || place.revision < floor;
+    return {
+      select(key, state) {
+        const stamped = ledger.stamps.lastChange(key, state.revision);
+        if (stamped === undefined || !contains(range, key) || state.keys.get(key) !== null) return [0];
+        const { revision } = stamped.step;
+        if (revision <= state.floor || !isBy(seenBy(viewerOf(actor), stamped.author), filter.by)) return [0];
+        const may = revision > Math.min(...afters) && revision <= Math.max(...upTos);
+        const must = revision > Math.max(...afters) && revision <= Math.min(...upTos);
+        return must ? [revision] : may ? [revision, 0] : [0];
+      },
+      mayFailWith: {
+        // The pages after the first are read at the first page's revision.
+        COMPACTED:
+          from.revision < ledger.last.floor ||
+          [...(first ?? []), ...(last ?? [])].some(isGone(ledger.last.floor)),
+      },
+      mustFail: [first, last].some((places) => places?.every(isGone(from.floor))),
+    };
+  };
+  return revert(
+    scene,
+    actor,
+    { undelete: keys, ...filter },
+    (options) => client.undelete(keys, { ...filter, ...options }),
+    mean,
+  );
+}
+
+function isBy(author: Author | null, by: string | undefined): boolean {
+  if (author === null || author.kind === "hidden") return by === undefined;
+  const names = [
+    author.user,
+    author.address,
+    ...(author.client?.match(/\S+/g) ?? []),
+    ...(author.client?.match(/[^ @]+/g) ?? []),
+  ];
+  return author.kind === "client" && (by === undefined || names.includes(by));
+}
+
+async function revert(
+  scene: Scene,
+  actor: Actor,
+  what: object,
+  send: (options: UndoOptions) => Promise<UndoResult>,
+  mean: (from: Step) => Meaning,
+): Promise<void> {
+  const { claims, examiner, ledger } = scene;
+  const mode = { partial: actor.random.chance(0.5), dryRun: actor.random.chance(0.25) };
+  const [from, claim] = [examiner.known, claims.sending(actor)];
+  const progress: UndoProgress[] = [];
+  let isConflict = false;
+  const answer = await examiner.ask("write", () =>
+    send({ ...mode, onProgress: (one) => void progress.push(one) }).catch((error: unknown) => {
+      isConflict = error instanceof RaftKvError && error.code === "UNDO_CONFLICT";
+      if (isConflict) return (error as { readonly result: UndoResult }).result;
+      throw error;
+    }),
+  );
+  if (answer === undefined) return;
+  const meaning = mean(from);
+  const demand = (holds: boolean, problem: string): void => {
+    if (!holds)
+      throw new Error(
+        `an undo ${problem}: ${shown({ ...what, ...mode })} of ${actor.name} after entry ${from.index} gets ${shown(answer)}`,
+      );
+  };
+  if (answer instanceof RaftKvError)
+    return demand(meaning.mayFailWith[answer.code] === true, "fails without a reason");
+  demand(!meaning.mustFail, "does not fail");
+  const { restored, revisions, skipped, unchanged } = answer;
+  const mustStop = skipped.length > 0 && !mode.partial && !mode.dryRun;
+  demand(isConflict === mustStop, "is wrong about a conflict");
+
+  const keys = answer.keys.map(textOf);
+  const options = new Map(KEYS.map((key) => [key, optionsOf(scene, key, from, meaning)]));
+  const written: string[] = [];
+  for (const revision of revisions) {
+    const step = ledger.stamps.byRevision.get(revision)?.step as Step;
+    claims.byRevision.set(revision, claim);
+    if (step.index > examiner.known.index) examiner.known = step;
+    for (const { key } of step.changes) {
+      const reverted = ledger.stamps.lastChange(key, revision - 1)?.step.revision ?? 0;
+      demand(options.get(textOf(key))?.selected.has(reverted) === true, `reverses revision ${reverted}`);
+      written.push(textOf(key));
+    }
+  }
+  demand(
+    restored === keys.length && written.join() === (mode.dryRun ? "" : keys.join()),
+    "misreports its writes",
+  );
+
+  let [doneMin, doneMax] = [0, 0];
+  for (const [key, { verdicts }] of options) {
+    const told = keys.includes(key) ? "restore" : skipped.find((one) => textOf(one.key) === key)?.reason;
+    const mayBeSilent = verdicts.has("none") || (mustStop && verdicts.has("restore"));
+    demand(
+      told === undefined ? mayBeSilent || verdicts.has("done") : verdicts.has(told),
+      `treats ${key} not as ${[...verdicts].join(" or ")}`,
+    );
+    if (told === undefined && verdicts.has("done"))
+      [doneMin, doneMax] = [doneMin + Number(!mayBeSilent), doneMax + 1];
+  }
+  demand(unchanged >= doneMin && unchanged <= doneMax, "miscounts the unchanged keys");
+  const { checked = -1, done = 0, total = null } = progress.at(-1) ?? {};
+  demand(
+    mustStop || (checked === restored + unchanged + skipped.length && done === (total ?? 0)),
+    "misreports its progress",
+  );
+}
+
+/** Each key is selected at some moment of the call, and gets its verdict then or later. */
+function optionsOf(
+  scene: Scene,
+  name: string,
+  from: Step,
+  meaning: Meaning,
+): { readonly selected: Set<number>; readonly verdicts: Set<string> } {
+  const { model, stamps } = scene.ledger;
+  const key = Buffer.from(name);
+  const [selected, verdicts] = [new Set<number>(), new Set<string>()];
+  for (const state of statesSince(scene, from)) {
+    for (const revision of meaning.select(key, state)) if (revision <= state.revision) selected.add(revision);
+    for (const revision of selected) {
+      const world = { ...state, keysAt: (at: number) => model.keysAt(at) };
+      const lastChange = stamps.lastChange(key, state.revision)?.step.revision ?? 0;
+      const verdict = revision === 0 ? "none" : undoVerdict({ key, revision }, world, lastChange);
+      verdicts.add(name === QUEUE_KEY && verdict !== "none" && verdict !== "done" ? "queue" : verdict);
+    }
+  }
+  return { selected, verdicts };
+}
