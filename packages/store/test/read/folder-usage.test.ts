@@ -80,11 +80,17 @@ describe("The usage by folder", () => {
     }
   });
 
-  it("finds a folder that grows late and slowly among more folders than it keeps", async () => {
-    await apply(6_000, (batch, at) => batch.put(bytes(`early${at}/`), Buffer.alloc(1_000)));
-    await apply(60_000, (batch, at) => batch.put(bytes(at % 1_000 === 0 ? `late/${at}` : `${at}/`), VALUE));
+  it("finds the folders that grow late and slowly among more folders than it keeps", async () => {
+    await apply(6_000, (batch, at) => batch.put(bytes(`early${at}/`), Buffer.alloc(1_000 + (at >> 2))));
+    await apply(60_000, (batch, at) =>
+      batch.put(bytes(at % 1_000 < 20 ? `late${at % 1_000}/${at}` : `${at}/`), VALUE),
+    );
     const { folders, isEstimate, total } = await usage();
-    expect([total.keys, folders[0]?.name, isEstimate]).to.deep.equal([66_000, "late/", true]);
+    expect([
+      total.keys,
+      folders.filter(({ name }) => name.startsWith("late")).length,
+      isEstimate,
+    ]).to.deep.equal([66_000, 20, true]);
     expect(folders.length).to.be.at.most(1_000);
   });
 
