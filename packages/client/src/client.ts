@@ -293,7 +293,7 @@ export class Client extends KeyValueClient {
     return undo(this.#past, revision, options) as Promise<UndoResult<Uint8Array>>;
   }
 
-  /** Brings back the keys that clients have deleted, and that are still deleted. Works and fails like `undo`. */
+  /** Brings back the keys that clients have deleted, and that are still deleted. Works and fails like `undo`. To repeat it safely, give `until`. */
   undelete<K extends Bytes>(
     keys: K | Range<K>,
     options: UndeleteOptions = NO_OPTIONS,

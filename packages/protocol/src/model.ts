@@ -279,7 +279,7 @@ export type UndoVerdict =
   | "compacted"
   | "denied";
 
-/** `bytes` is the size of the value to restore. */
+/** `bytes` is the size of the values that the undo reads for this key. */
 export interface CheckedChange extends KeyChange {
   readonly verdict: UndoVerdict;
   readonly bytes: number;

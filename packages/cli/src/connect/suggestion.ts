@@ -1,3 +1,4 @@
+import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../base/context.js";
 import { unescapeText } from "../input/arguments.js";
 import { shellWord } from "../output/shell-word.js";
@@ -24,8 +25,6 @@ export function suggested(
     value === undefined ? [] : [`--${name}`, unescapeText(value)],
   );
   const dashes = operands.some((operand) => operand.startsWith("-")) ? ["--"] : [];
-  return [
-    context.commandName ?? "raftkv",
-    ...[...words, ...flags, ...dashes, ...operands].map(shellWord),
-  ].join(" ");
+  const line = [...words, ...flags, ...dashes, ...operands].map(shellWord).join(" ");
+  return `${context.commandName ?? "raftkv"} ${visible(line)}`;
 }

@@ -33,6 +33,11 @@ export function parsePastMoment(option: string, escaped: string, nowMs = Date.no
   throw usageError(`${option} means ${shownMoment(moment)}, but it is only ${shownMoment(new Date(nowMs))}`);
 }
 
+/** Returns whether the text is only a time of day, and one that has not come yet today. */
+export function meansYesterday(escaped: string, nowMs = Date.now()): boolean {
+  return momentOf(`today ${unescapeText(escaped).trim()}`, nowMs) > nowMs + AHEAD_MS_MAX;
+}
+
 /** Formats a moment in local time with its zone, in a form that `parseMoment` accepts. */
 export function shownMoment(moment: Date): string {
   const eastMs = -60_000 * moment.getTimezoneOffset();

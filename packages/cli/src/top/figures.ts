@@ -58,6 +58,7 @@ const WRITES = [
   "delete",
   "txn",
   "increment",
+  "undo",
   "append",
   "streamChange",
   "leaseGrant",
@@ -76,6 +77,9 @@ const READS = [
   "streamList",
   "expiryList",
   "keyTimeToLive",
+  "history",
+  "revisionAt",
+  "undoCheck",
 ];
 const ANSWERS = "raftkv_client_answers_total";
 /** The requests of etcd's API, the console and any further protocol. */

@@ -77,6 +77,22 @@ describe("the commands for a bad day", () => {
     }
   });
 
+  it("print, after a deletion in steps, a command that leaves later deletions alone", async () => {
+    await fill("steps/", 12);
+    const { err } = await run(["kv", "del", "steps/", "--prefix", "--in-steps"]);
+    const [, since = "", last = ""] = /--since (\S+) --until (\S+)/.exec(err) ?? [];
+    await until("a second has passed in the log", async () => {
+      await shop.put("steps/later", "");
+      return (
+        Number((await shop.history("steps/later", { limit: 1 })).entries[0]?.time) > Date.parse(last) + 999
+      );
+    });
+    await must("kv del steps/later");
+    expect(await json(`kv undelete steps/ --prefix --since ${since} --until ${last}`)).to.include({
+      restored: 12,
+    });
+  });
+
   it("read at a time, and say which moment and revision that is", async () => {
     await shop.put("at", "old");
     const timeOf = async (key: string): Promise<number> => Number((await shop.history(key)).entries[0]?.time);

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { parseMoment, shownMoment } from "../../dist/input/moment.js";
+import { meansYesterday, parseMoment, shownMoment } from "../../dist/input/moment.js";
 
 const NOW = Date.parse("2026-03-29T10:00:00Z");
 
@@ -36,6 +36,11 @@ describe("a time as people type it", () => {
   it("refuses what could mean several things, or nothing", () => {
     for (const text of ["", "9", "25:00", "09:61", "13pm", "09:41 CET", "09:41+99", "01/02/2026", "2 months"])
       expect(() => parseMoment("--at", text, NOW), text).to.throw("but must be a time ago");
+  });
+
+  it("is recognized if only the turn to yesterday keeps it from the future", () => {
+    const texts = ["13:00", "11:00Z", "11:00", "yesterday 13:00", "10m", "2026-03-28 13:00"];
+    expect(texts.filter((text) => meansYesterday(text, NOW))).to.deep.equal(["13:00", "11:00Z"]);
   });
 
   it("is printed in a form that means the same", () => {

@@ -8,13 +8,15 @@ import type {
   UndoVerdict,
 } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
-import { isQueueKey } from "../queue/layout.js";
+import { asBuffer } from "../base/key-value-forms.js";
 import { KEYS_SHOWN } from "./history.js";
 
 /** One command reverts at most this many changes, and restores values of at most this size. */
 const STEP_CHANGES_MAX = 1_000;
 const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
+/** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
+const QUEUE_KEY = /queues\/[^/]+\/v1\/(?:claim|claimer|dead|delay|due|job|payload)\//;
 
 /**
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
@@ -83,7 +85,7 @@ export async function runUndo(
       const { key, verdict } = change;
       if (verdict === "done") unchanged += 1;
       // A restored job could run twice, or beside its own later state (F15).
-      else if (isQueueKey(key)) skipped.push({ key, reason: "queue" });
+      else if (QUEUE_KEY.test(asBuffer(key).toString("latin1"))) skipped.push({ key, reason: "queue" });
       else if (verdict === "restore") wanted.push(change);
       else skipped.push({ key, reason: verdict });
     }

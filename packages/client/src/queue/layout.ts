@@ -48,15 +48,6 @@ export class Layout {
   }
 }
 
-const QUEUE_KEY = new RegExp(
-  `${QUEUES_PREFIX}[^/]+/${VERSION}/(?:claim|claimer|dead|delay|due|job|payload)/`,
-);
-
-/** Whether a key belongs to a queue, in any namespace. */
-export function isQueueKey(key: Uint8Array): boolean {
-  return QUEUE_KEY.test(asBuffer(key).toString("latin1"));
-}
-
 /** Returns the first key after all keys with a prefix that ends in a slash. */
 export function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;

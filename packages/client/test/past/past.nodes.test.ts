@@ -172,6 +172,11 @@ describe("the past of a cluster", () => {
     await ann.close();
     expect(await client.undelete(ALL, { since, until: last, by: "ann" })).to.include({ restored: 1 });
     expect(await contents()).to.deep.equal(["k1=v"]);
+    const { entries } = await client.history(ALL, {
+      deleted: true,
+      toRevision: await client.revisionAt(last),
+    });
+    expect(entries.flatMap(({ keys }) => keys)).to.deep.equal(["k2", "k0"]);
   });
 
   it("refuses arguments that would revert more than was meant", async () => {
@@ -194,6 +199,11 @@ describe("the past of a cluster", () => {
       [kept.revision, "client"],
     ]);
     expect(isComplete).to.equal(false);
+    const older = (toRevision: number) => client.history("kept", { toRevision });
+    expect([
+      (await older(kept.revision)).entries.length,
+      (await older(kept.revision - 1)).entries.length,
+    ]).to.deep.equal([1, 0]);
     await failure(client.undo(revision), "COMPACTED");
     await failure(client.undelete(ALL, { since }), "COMPACTED");
     await failure(client.revisionAt(since), "COMPACTED");

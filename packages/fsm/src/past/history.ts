@@ -29,12 +29,15 @@ export async function tallyRevisions(
   for (const latest of page.versions) {
     const key = past.keyOf(latest);
     if (visited >= PAGE_VERSIONS) return { tallies: newest(found, limit), next: key };
-    let change = past.back(latest, toRevision);
-    for (let left = isDeleted ? 1 : limit; change !== null && change.modRevision >= from;) {
-      if (!isDeleted || change.version === 0) count(found, change, key);
-      change = --left === 0 || change.previous < from ? null : past.back(change, change.modRevision - 1);
+    // Below the floor a key has only its live version, which is listed if it is old enough.
+    let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
+    for (let left = isDeleted ? 1 : limit; ;) {
       visited += 1;
       await past.pause();
+      if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
+      if (!isDeleted || change.version === 0) count(found, change, key);
+      if (--left === 0 || change.previous < from) break;
+      change = past.back(change, change.modRevision - 1);
     }
     if (found.size < 2 * limit) continue;
     found = new Map(newest(found, limit).map((tally) => [tally.change.modRevision, tally]));

@@ -45,7 +45,7 @@ export class PastReads {
   history(query: HistoryQuery, viewer: Viewer): Promise<HistoryPage> {
     return this.#store.readPast(async (past) => {
       const toRevision = query.toRevision === 0 ? past.revision : query.toRevision;
-      past.demand(toRevision);
+      past.demand(Math.max(toRevision, past.floor));
       const { next, tallies } = await tallyRevisions(past, { ...query, toRevision });
       const revisions = [];
       for (const { change, ...tally } of tallies) {
@@ -98,9 +98,8 @@ export class PastReads {
         const isFull = keyBytes >= CHECKED_KEY_BYTES_MAX || valueBytes >= CHECKED_VALUE_BYTES_MAX;
         if (isFull || changes.length >= CHECKED_CHANGES_MAX) return { revision, changes, next: key };
         const asked = { key, revision: change.modRevision };
-        const { verdict, wanted } = judge(asked, past, state, state.logTimeMs);
+        const { bytes, verdict } = judge(asked, past, state, state.logTimeMs);
         const isDenied = verdict === "restore" && rights.toUndo(key) !== null;
-        const bytes = wanted?.value.length ?? 0;
         changes.push({ key, revision: change.modRevision, verdict: isDenied ? "denied" : verdict, bytes });
         keyBytes += key.length;
         valueBytes += bytes;

@@ -54,7 +54,7 @@ export function meaningOf(
   const originMs = state.origins.of(revision);
   return {
     timeMs: Math.max(0, stamp.logTimeMs + (originMs === 0 ? viewer.originMs : originMs)),
-    isTimeApproximate: originMs === 0,
+    isTimeApproximate: state.origins.isApproximate(revision),
     author: authorOf(stamp, viewer, state),
   };
 }

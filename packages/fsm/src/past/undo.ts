@@ -12,10 +12,14 @@ import { hasChunkShape } from "../stream/chunk.js";
 
 /** One undo restores values of at most this size, unless it has only one key. */
 const UNDO_BYTES_MAX = 4 * 1024 * 1024;
+/** It may read more than it restores, because keys can have got large values since they were checked. */
+const READ_BYTES_MAX = 16 * UNDO_BYTES_MAX;
 
 export interface Judged {
   readonly key: Uint8Array;
   readonly verdict: UndoVerdict;
+  /** The size of the values that were read. */
+  readonly bytes: number;
   /** What to write if the verdict is "restore". It is null for a key that the revision created. */
   readonly wanted: { readonly value: Uint8Array; readonly lease: number } | null;
 }
@@ -27,23 +31,29 @@ export function judge(
   state: MachineState,
   logTimeMs: number,
 ): Judged {
-  const only = (verdict: UndoVerdict): Judged => ({ key, verdict, wanted: null });
+  let bytes = 0;
+  const valueOf = (version: Version): Uint8Array => {
+    const value = past.valueOf(version);
+    bytes += value.length;
+    return value;
+  };
+  const only = (verdict: UndoVerdict): Judged => ({ key, verdict, bytes, wanted: null });
   if (revision <= past.floor) return only("compacted");
   const last = past.lastChange(key, past.revision);
   if (last === null || last.modRevision < revision) return only("changed");
   const [now, before] = [alive(last), alive(past.back(last, revision - 1))];
-  const wanted = before === null ? null : { value: past.valueOf(before), lease: before.lease };
+  const wanted = before === null ? null : { value: valueOf(before), lease: before.lease };
   const isDone =
     now === null
       ? wanted === null
-      : now.lease === wanted?.lease && compareBytes(past.valueOf(now), wanted.value) === 0;
+      : now.lease === wanted?.lease && compareBytes(valueOf(now), wanted.value) === 0;
   if (isDone) return only("done");
   if (last.modRevision !== revision) return only("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
   if (isLeased(now) || isLeased(before)) return only("lease");
   const dueMs = dueTimeOf(before?.lease ?? 0);
   if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs) return only("expired");
-  return { key, verdict: "restore", wanted };
+  return { key, verdict: "restore", bytes, wanted };
 }
 
 function alive(version: Version | null): Version | null {
@@ -62,13 +72,14 @@ export async function loadUndo(
   logTimeMs: number,
 ): Promise<readonly Judged[] | Refused> {
   const judged: Judged[] = [];
-  let bytes = 0;
+  let [bytes, readBytes] = [0, 0];
   for (const change of changes) {
     const wrong = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
     if (wrong !== null) return wrong;
     const one = judge(change, past, state, logTimeMs);
     bytes += one.wanted?.value.length ?? 0;
-    if (bytes > UNDO_BYTES_MAX && changes.length > 1)
+    readBytes += one.bytes;
+    if ((bytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX) && changes.length > 1)
       return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
     judged.push(one);
     await past.pause(true);

@@ -150,6 +150,7 @@ export class MachineState {
 
   /** Makes up for the time without a leader: renews leases and sessions (F5), and notes a gap in log time (F11). */
   beginTerm(revision: number): void {
+    this.origins.interrupt(revision);
     if (this.#hasCalendar) this.setOrigin(0, revision);
     this.leases.renewAll(this.logTimeMs);
     this.sessions.renewAll(this.logTimeMs);

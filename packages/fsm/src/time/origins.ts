@@ -7,6 +7,8 @@ const ERAS_MAX = 4_096;
 interface Era {
   readonly first: number;
   originMs: number;
+  /** Whether log time stood still inside or after the era before its origin was known. */
+  isApproximate: boolean;
 }
 
 /**
@@ -22,7 +24,18 @@ export class Origins {
     if (eras.at(-1)?.originMs === 0) return;
     if (eras.at(-1)?.first === revision + 1) eras.pop();
     if (eras.length >= ERAS_MAX) this.#mergeClosest();
-    eras.push({ first: revision + 1, originMs: 0 });
+    eras.push({ first: revision + 1, originMs: 0, isApproximate: false });
+  }
+
+  /**
+   * Notes a new term. If changes still wait for their origin, the next one would add the downtime since then to their
+   * times. They therefore take the origin before theirs, and stay approximate.
+   */
+  interrupt(revision: number): void {
+    const [last, before] = [this.#eras.at(-1), this.#eras.at(-2)];
+    if (last?.originMs !== 0 || last.first > revision) return;
+    last.isApproximate = true;
+    last.originMs = before?.originMs ?? 0;
   }
 
   /** Must follow a call of `lapse`. */
@@ -35,15 +48,25 @@ export class Origins {
     return this.#eras.findLast(({ first }) => first <= revision)?.originMs ?? 0;
   }
 
+  isApproximate(revision: number): boolean {
+    const era = this.#eras.findLast(({ first }) => first <= revision);
+    return era === undefined || era.originMs === 0 || era.isApproximate;
+  }
+
   write(writer: ByteWriter): void {
-    writer.list(this.#eras, (_, { first, originMs }) => {
+    writer.list(this.#eras, (_, { first, originMs, isApproximate }) => {
       writer.varint(first);
       writer.varint(originMs);
+      writer.byte(isApproximate ? 1 : 0);
     });
   }
 
   read(reader: ByteReader): void {
-    this.#eras = reader.list(() => ({ first: reader.varint(), originMs: reader.varint() }));
+    this.#eras = reader.list(() => ({
+      first: reader.varint(),
+      originMs: reader.varint(),
+      isApproximate: reader.byte() !== 0,
+    }));
   }
 
   #mergeClosest(): void {

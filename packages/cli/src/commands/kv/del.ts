@@ -1,5 +1,4 @@
 import type { DeleteResult, Range } from "@raftkv/client";
-import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import { ownClientName, withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
@@ -8,7 +7,6 @@ import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { unescapeText } from "../../input/arguments.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import type { Encoding } from "../../input/byte-text.js";
@@ -20,6 +18,7 @@ import { deleteInSteps } from "./delete-in-steps.js";
 import type { Deleted } from "./delete-in-steps.js";
 import { keyNotFound } from "./get.js";
 import { rangeOptions } from "./options.js";
+import { undeleteLine } from "./undelete-line.js";
 
 interface DelArguments extends ClusterOptions, KeyArguments {
   readonly prev: boolean;
@@ -34,7 +33,7 @@ async function remove(
   context: Context,
   argv: DelArguments,
   keys: Uint8Array | Range<Uint8Array>,
-): Promise<DeleteResult<Uint8Array> & Pick<Deleted, "beganAt">> {
+): Promise<DeleteResult<Uint8Array> & Pick<Deleted, "times">> {
   if (argv.inSteps) {
     if (keys instanceof Uint8Array)
       throw usageError("--in-steps needs a range: add --prefix, --from-key or END");
@@ -54,7 +53,7 @@ async function remove(
 
 async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   const keys = keysOf(argv);
-  const { revision, deleted, previous = [], beganAt } = await remove(context, argv, keys);
+  const { revision, deleted, previous = [], times } = await remove(context, argv, keys);
   if (deleted === 0) throw keyNotFound();
   if (argv.json) {
     const facts = { revision, deleted };
@@ -64,8 +63,8 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   const what = keys instanceof Uint8Array ? "deleted" : `deleted ${deleted}`;
   say(context, `${what}, revision ${revision}`);
   for (const kv of previous) context.out.write(keyValueLine(kv, argv));
-  const undo = deleted < LARGE_KEYS ? null : undoOf(context, argv, revision, beganAt);
-  if (undo !== null) context.err.write(`to undo this: ${visible(undo)}\n`);
+  const undo = deleted < LARGE_KEYS ? null : undoOf(context, argv, revision, times);
+  if (undo !== null) context.err.write(`to undo this: ${undo}\n`);
   return EXIT.done;
 }
 
@@ -74,19 +73,12 @@ function undoOf(
   context: Context,
   argv: DelArguments,
   revision: number,
-  beganAt: Date | undefined,
+  times: Deleted["times"],
 ): string | null {
   if (!argv.inSteps) return suggested(context, argv, ["kv", "undo", String(revision)]);
-  if (beganAt === undefined) return null;
-  const since = new Date(beganAt.getTime() - 1).toISOString();
-  const flags = [
-    ...(argv.prefix ? ["--prefix"] : []),
-    ...(argv.fromKey ? ["--from-key"] : []),
-    ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
-  ];
-  const by = ownClientName(context).slice(0, 64);
-  const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
-  return suggested(context, argv, ["kv", "undelete", ...flags, "--since", since, "--by", by], operands);
+  return times === undefined
+    ? null
+    : undeleteLine(context, argv, { ...times, by: ownClientName(context).slice(0, 64) });
 }
 
 export function delCommand(parser: Argv, chosen: Chosen): Argv {

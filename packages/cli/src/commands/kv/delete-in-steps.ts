@@ -16,8 +16,8 @@ const STEP_KEYS = 2_000;
 export interface Deleted {
   readonly revision: number;
   readonly deleted: number;
-  /** The cluster's time of the first step, if the cluster records times. */
-  readonly beganAt?: Date | undefined;
+  /** The steps took place after `since` and up to `until`. It is absent unless the cluster knows their exact times. */
+  readonly times?: { readonly since: Date; readonly until: Date } | undefined;
 }
 
 interface Step extends Deleted {
@@ -27,7 +27,7 @@ interface Step extends Deleted {
 /** Deletes a span in key order, in many revisions. It keeps no state, so a second run continues an interrupted one. */
 export async function deleteInSteps(context: Context, argv: ClusterOptions, span: Span): Promise<Deleted> {
   let [revision, deleted, total] = [0, 0, 0];
-  let beganAt: Date | undefined;
+  let times: Deleted["times"];
   const progress = new Progress(context.err, {
     shownFrom: STEP_KEYS,
     format: (keys) => `deleting {bar} {percentage}% of ${keys} keys`,
@@ -37,13 +37,14 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
     await withClient(context, argv, async (client) => {
       await refuseStreams(client, span);
       total = await countUnlessSlow(client, span);
+      const ends: Step[] = [];
       for await (const step of steps(client, span)) {
-        const isFirst = deleted === 0 && step.deleted > 0;
+        if (step.deleted > 0) ends[Math.min(ends.length, 1)] = step;
         revision = step.revision;
         deleted += step.deleted;
-        if (isFirst) beganAt = await timeOf(client, step);
         progress.at(Math.min(deleted, total), total);
       }
+      times = await timesOf(client, ends);
     });
   } catch (error) {
     if (!(error instanceof CliError) || deleted === 0) throw error;
@@ -52,13 +53,21 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
   } finally {
     progress.end();
   }
-  return { revision, deleted, beganAt };
+  return { revision, deleted, times };
 }
 
-/** The time serves only a hint, so a failure to read it is ignored. */
-async function timeOf(client: Client, { first, revision }: Step): Promise<Date | undefined> {
-  const found = await client.history(first, { toRevision: revision, limit: 1 }).catch(() => null);
-  return found?.entries[0]?.time ?? undefined;
+/** The times serve only a hint, so a failure to read them is ignored. */
+async function timesOf(client: Client, ends: readonly Step[]): Promise<Deleted["times"]> {
+  const times: number[] = [];
+  for (const { first, revision } of ends) {
+    const found = await client.history(first, { toRevision: revision, limit: 1 }).catch(() => null);
+    const entry = found?.entries[0];
+    if (entry?.revision !== revision || entry.time === null || entry.isTimeApproximate) return undefined;
+    times.push(entry.time.getTime());
+  }
+  return times.length === 0
+    ? undefined
+    : { since: new Date(Math.min(...times) - 1), until: new Date(Math.max(...times)) };
 }
 
 /** The cluster would refuse the step that reaches a stream, but only after the earlier keys are gone. */

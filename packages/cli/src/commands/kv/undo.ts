@@ -10,13 +10,14 @@ import { shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { parsePastMoment, shownMoment } from "../../input/moment.js";
+import { meansYesterday, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
 import { someKeys } from "./history.js";
 import { rangeOptions } from "./options.js";
+import { undeleteLine } from "./undelete-line.js";
 
 interface RevertArguments extends ClusterOptions {
   readonly partial: boolean;
@@ -45,8 +46,16 @@ const REASONS: Readonly<Record<SkipReason, string>> = {
   denied: "this user may not write it",
 };
 
-/** Returns the result also if keys are in the way, because they are listed before the error. */
-async function run(context: Context, argv: RevertArguments, revert: Revert): Promise<Result> {
+/**
+ * Returns the result also if keys are in the way, because they are listed before the error.
+ * @param again the command that continues after an interruption, if that is not the same command.
+ */
+async function run(
+  context: Context,
+  argv: RevertArguments,
+  revert: Revert,
+  again: string | null = null,
+): Promise<Result> {
   let done = 0;
   const tell = throttled((line) => void context.err.write(`${line}\n`));
   const progress = new Progress(context.err, {
@@ -55,6 +64,8 @@ async function run(context: Context, argv: RevertArguments, revert: Revert): Pro
     line: (percent) => `reverted ${counted(done, "key")}, ${percent}%`,
   });
   const onProgress: UndoOptions["onProgress"] = (now) => {
+    if (again !== null && done === 0 && now.total !== null && now.done < now.total)
+      context.err.write(`if this is interrupted, continue with: ${again}\n`);
     ({ done } = now);
     if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
     else progress.at(done, now.total);
@@ -72,7 +83,7 @@ async function run(context: Context, argv: RevertArguments, revert: Revert): Pro
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
     if (!isBegun && (error.code !== "COMPACTED" || error.message.includes("backup"))) throw error;
     const advice = isBegun
-      ? "some keys may be reverted already, and the same command reverts the rest"
+      ? `some keys may be reverted already, and ${again === null ? "the same command" : `\`${again}\``} reverts the rest`
       : "export the keys from a restored backup, and use `import --if-absent`";
     throw new CliError(error.code, error.exitCode, `${error.message}; ${advice}`);
   } finally {
@@ -136,15 +147,23 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     const text = argv[name];
     if (text === undefined) continue;
     const moment = parsePastMoment(`--${name}`, text);
+    // A time that was meant in another zone could otherwise bring back a whole day's deletions.
+    if (meansYesterday(text))
+      throw usageError(
+        `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
+      );
     context.err.write(`${name} ${shownMoment(moment)}\n`);
     // The history prints whole seconds, and a time copied from there must include its own change.
     if (name === "until" && moment.getMilliseconds() === 0) moment.setMilliseconds(999);
     selection[name] = moment;
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
-  const result = await run(context, argv, (client, options) =>
-    client.undelete<Uint8Array>(keys, { ...options, ...selection }),
-  );
+  const { since, until = new Date() } = selection;
+  const mode = argv.partial ? ["--partial"] : [];
+  const again =
+    since === undefined ? null : undeleteLine(context, argv, { ...selection, since, until }, mode);
+  const revert: Revert = (client, options) => client.undelete<Uint8Array>(keys, { ...options, ...selection });
+  const result = await run(context, argv, revert, again);
   const hint = isOneKey
     ? "--prefix selects the keys that start with KEY"
     : "`kv history --deleted` lists all deletions";
@@ -157,7 +176,7 @@ function revertOptions<T>(parser: Argv<T>) {
     .option("dry-run", flagOption("only check what would happen"))
     .epilogue(
       "A key that has changed since is never touched, and times to live keep their end. More than 1,000 keys take " +
-        "several steps. After an interruption, run the same command again.",
+        "several steps, and an interrupted run can be continued.",
     );
 }
 
@@ -185,7 +204,10 @@ export function undeleteCommand(parser: Argv, chosen: Chosen): Argv {
         .option("until", textOption("only deletions up to this time"))
         .option("by", textOption("only deletions by this user, client name or address"))
         .example("$0 kv undelete orders/17", "one key")
-        .example("$0 kv undelete orders/ --prefix --since 2h --by ann", "what ann has deleted in two hours"),
+        .example(
+          "$0 kv undelete orders/ --prefix --since 30m --by ann",
+          "what ann has deleted in half an hour",
+        ),
     chosen.runs(undelete),
   );
 }

@@ -1,0 +1,29 @@
+import type { Context } from "../../base/context.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { suggested } from "../../connect/suggestion.js";
+import { unescapeText } from "../../input/arguments.js";
+import type { KeyArguments } from "../../input/key-arguments.js";
+
+export interface Deletions {
+  readonly since: Date;
+  readonly until: Date;
+  readonly by?: string;
+}
+
+/** Returns a `kv undelete` of the given keys with fixed times, so that it means the same whenever it is run. */
+export function undeleteLine(
+  context: Context,
+  argv: ClusterOptions & KeyArguments,
+  { by, since, until }: Deletions,
+  more: readonly string[] = [],
+): string {
+  const flags = [
+    ...(argv.prefix ? ["--prefix"] : []),
+    ...(argv.fromKey ? ["--from-key"] : []),
+    ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
+    ...(by === undefined ? [] : ["--by", by]),
+  ];
+  const times = ["--since", since.toISOString(), "--until", until.toISOString()];
+  const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
+  return suggested(context, argv, ["kv", "undelete", ...flags, ...times, ...more], operands);
+}
