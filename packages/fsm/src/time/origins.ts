@@ -7,7 +7,7 @@ const ERAS_MAX = 4_096;
 interface Era {
   readonly first: number;
   originMs: number;
-  /** Whether log time stood still inside or after the era before its origin was known. */
+  /** Whether a new term began before the origin was known. */
   isApproximate: boolean;
 }
 
@@ -20,27 +20,19 @@ export class Origins {
 
   /** Starts an era after `revision`, unless the last era still waits for its origin. */
   lapse(revision: number): void {
-    const eras = this.#eras;
-    if (eras.at(-1)?.originMs === 0) return;
-    if (eras.at(-1)?.first === revision + 1) eras.pop();
-    if (eras.length >= ERAS_MAX) this.#mergeClosest();
-    eras.push({ first: revision + 1, originMs: 0, isApproximate: false });
+    if (this.#eras.at(-1)?.originMs !== 0) this.#begin(revision);
   }
 
-  /**
-   * Notes a new term. If changes still wait for their origin, the next one would add the downtime since then to their
-   * times. They therefore take the origin before theirs, and stay approximate.
-   */
+  /** Notes a new term. The changes that still wait for an origin will be dated too late by the time without a leader. */
   interrupt(revision: number): void {
-    const [last, before] = [this.#eras.at(-1), this.#eras.at(-2)];
-    if (last?.originMs !== 0 || last.first > revision) return;
+    const last = this.#eras.at(-1);
+    if (last?.originMs !== 0) return;
     last.isApproximate = true;
-    last.originMs = before?.originMs ?? 0;
+    this.#begin(revision);
   }
 
-  /** Must follow a call of `lapse`. */
   agree(originMs: number): void {
-    (this.#eras.at(-1) as Era).originMs = originMs;
+    for (const era of this.#eras) if (era.originMs === 0) era.originMs = originMs;
   }
 
   /** Returns the origin for a revision's stamp, or 0 if it is not known yet. */
@@ -67,6 +59,13 @@ export class Origins {
       originMs: reader.varint(),
       isApproximate: reader.byte() !== 0,
     }));
+  }
+
+  #begin(revision: number): void {
+    const eras = this.#eras;
+    if (eras.at(-1)?.first === revision + 1) eras.pop();
+    if (eras.length >= ERAS_MAX) this.#mergeClosest();
+    eras.push({ first: revision + 1, originMs: 0, isApproximate: false });
   }
 
   #mergeClosest(): void {

@@ -98,7 +98,8 @@ export class Stamps {
     const actual = { author, isTimeApproximate, timeMs };
     if (stamped === undefined) throw new Error(`${where} shows revision ${revision}, which changed no key`);
     const isGuess = isTimeApproximate && sureTimeOf(stamped, from) === null && stamped.author !== null;
-    const time = isGuess ? {} : { timeMs: timeOf(stamped), isTimeApproximate: false };
+    const isLate = stamped.author !== null && (stamped.agreement ?? stamped).step.term !== stamped.step.term;
+    const time = isGuess ? {} : { timeMs: timeOf(stamped), isTimeApproximate: isLate };
     const expected = { author: seenBy(viewer, stamped.author), ...time };
     if (!agrees(expected, actual))
       throw new Error(

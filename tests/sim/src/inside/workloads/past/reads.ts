@@ -86,11 +86,14 @@ export async function readHistory(scene: Scene, actor: Actor): Promise<void> {
     const above = ({ entries }: Listing): unknown =>
       entries?.filter(({ revision }) => revision > floor) ?? null;
     isRight =
-      answer instanceof RaftKvError
-        ? answer.code === "COMPACTED" && (options.toRevision ?? from.revision) < floor
-        : states.some((state) =>
-            places.some((place) => agrees(above(expectedAt(state, place)), above(answer))),
-          );
+      !(answer instanceof RaftKvError) &&
+      states.some((state) => places.some((place) => agrees(above(expectedAt(state, place)), above(answer))));
+  }
+  // Each page asks anew which keys are still deleted, so the pages may disagree if a key has come back meanwhile.
+  if (!isRight && options.deleted === true && !(answer instanceof RaftKvError)) {
+    const listed = (state: Step): string =>
+      shown(listing(scene, state, range, { ...options, limit: Infinity }, null).entries);
+    isRight = new Set(states.map(listed)).size > 1;
   }
   if (!isRight)
     throw new Error(
@@ -122,7 +125,6 @@ function listing(
 ): Listing {
   const { deleted = false, limit = 100, toRevision = state.revision } = options;
   if (toRevision > state.revision) return { code: "FUTURE_REVISION" };
-  if (toRevision < state.floor) return { code: "COMPACTED" };
   const after = since?.revision ?? 0;
   const entries = [];
   for (let revision = toRevision; revision > after && entries.length <= limit; revision--) {
@@ -130,7 +132,9 @@ function listing(
     if (stamped === undefined) continue;
     const changes = stamps
       .visible(stamped, range, state.floor)
-      .filter(({ key, kv }) => !deleted || (kv === null && stamps.lastChange(key, toRevision) === stamped));
+      .filter(
+        ({ key, kv }) => !deleted || (kv === null && stamps.lastChange(key, state.revision) === stamped),
+      );
     const deletes = changes.filter(({ kv }) => kv === null).length;
     const keys = changes.map(({ key }) => textOf(key)).sort();
     if (keys.length > 0) entries.push({ revision, puts: keys.length - deletes, deletes, keys });
