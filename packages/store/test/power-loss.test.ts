@@ -11,8 +11,10 @@ import {
   applyTo,
   durableNow,
   modelOf,
+  needsStamps,
   openWithGroup,
   randomLog,
+  stamped,
   whenWritten,
 } from "./support/log.js";
 import type { Model, Operation } from "./support/model.js";
@@ -109,7 +111,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
     });
     await withSeedsUntil(byTier(2, 8), reached, async (random) => {
       const root = await makeDirectory();
-      const operations = randomLog(random, LOG_LENGTH);
+      const operations = stamped(randomLog(random, LOG_LENGTH), random.below(150));
       const model = modelOf(operations);
       let remains: Remains = { batches: [], checkpoint: null };
       for (let life = 0; life < LIVES; life++) {
@@ -213,7 +215,9 @@ async function live(store: Store, operations: readonly Operation[], random: Rand
   let checkpoint: Promise<unknown> = Promise.resolve();
   let release = (): void => undefined;
   while (store.applied.index < end) {
-    await applyTo(store, operations, Math.min(end, store.applied.index + 1 + random.below(12)));
+    const to = Math.min(end, store.applied.index + 1 + random.below(12));
+    if (needsStamps(store, operations, to)) release();
+    await applyTo(store, operations, to);
     if (random.chance(0.2)) {
       release();
       await checkpoint;

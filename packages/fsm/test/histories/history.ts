@@ -1,8 +1,9 @@
-import { array, boolean, constant, constantFrom, integer, nat, oneof, record, tuple } from "fast-check";
+import { array, boolean, constant, constantFrom, integer, nat, oneof, record, subarray, tuple } from "fast-check";
 import type { Arbitrary } from "fast-check";
 import { rangeOfKey } from "@raftkv/fsm";
 import type { Command, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
 import type { KeyRange } from "@raftkv/store";
+import { chunkKey } from "@raftkv/protocol";
 import { newCommands, newOperations } from "./format-6.js";
 
 /** Few keys, so that everything meets, and some that are easy to confuse (S7). */
@@ -55,6 +56,8 @@ export type Step =
       readonly ends: SnapshotEnd;
     }
   | { readonly kind: "checkpoint" | "checkpoint that the log does not cover" | "yield" | "compare" }
+  /** A checkpoint, and the collection of all history that it makes useless. */
+  | { readonly kind: "collect" }
   /** The process ends: after a checkpoint, or with whatever LevelDB has by then. */
   | { readonly kind: "close" | "kill" };
 
@@ -238,6 +241,7 @@ const step: Arbitrary<Step> = oneof(
       { kind: "checkpoint" },
       { kind: "checkpoint" },
       { kind: "checkpoint that the log does not cover" },
+      { kind: "collect" },
       { kind: "yield" },
       { kind: "compare" },
     ),
@@ -306,6 +310,32 @@ const commandOfFormat7: Arbitrary<Command> = oneof(
   { weight: 7, arbitrary: commandOfFormat6 },
   constantFrom(1, 1, 1, 0).map((originMs) => ({ kind: "calendar" as const, originMs })),
 );
+/** A change's revision is relative to the key's own changes (`resolve.ts`). */
+const undo: Arbitrary<Command> = record({
+  kind: constant("undo" as const),
+  changes: tuple(
+    subarray([...KEYS, Buffer.from("n"), Buffer.from(chunkKey(Buffer.from("b"), 0))], { minLength: 1, maxLength: 5 }),
+    array(constantFrom(0, 0, 0, 0, 0, 1, 1, 2, 3, 6), { minLength: 5, maxLength: 5 }),
+  ).map(([keys, revisions]) =>
+    keys.toSorted((a, b) => a.compare(b)).map((one, at) => ({ key: one, revision: revisions[at] ?? 0 })),
+  ),
+  isPartial: boolean(),
+});
+/** Keys often come and go around the floor, where replicas differ in what they have collected (F14). */
+const commandOfFormat8: Arbitrary<Command> = oneof(
+  { weight: 6, arbitrary: commandOfFormat7 },
+  { weight: 5, arbitrary: put.map((one) => ({ ...one, lease: 0 })) },
+  { weight: 2, arbitrary: del },
+  { weight: 4, arbitrary: undo },
+  { weight: 1, arbitrary: record({ kind: constant("compact" as const), revision: nat(10) }) },
+);
+/** The entries before the raise leave changes without stamps. No node would propose an undo among them. */
+const withStamps = ([entries, raiseAt]: [EntrySpec[], number]): EntrySpec[] =>
+  withCalendar([
+    ...entries.slice(0, raiseAt).filter((entry) => entry.kind !== "command" || entry.command.kind !== "undo"),
+    { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 8 } } },
+    ...entries.slice(raiseAt),
+  ]);
 const LENGTH = { minLength: 5, maxLength: 90, size: "max" } as const;
 
 export const history: Arbitrary<History> = record({
@@ -313,6 +343,7 @@ export const history: Arbitrary<History> = record({
     array(entryOf(command), LENGTH),
     array(entryOf(commandOfFormat6), LENGTH).map((entries) => [RAISE, ...entries]),
     array(entryOf(commandOfFormat7), LENGTH).map(withCalendar),
+    { weight: 2, arbitrary: tuple(array(entryOf(commandOfFormat8), LENGTH), nat(15)).map(withStamps) },
   ),
   replicas: tuple(replica, replica),
 });

@@ -3,6 +3,8 @@ import { StateMachine, bootstrapCatalog } from "@raftkv/fsm";
 import type { CommandResult, OpResult } from "@raftkv/fsm";
 import { installSnapshot, settleSnapshot } from "@raftkv/store";
 import type { KeyValue, SnapshotWriter, Store } from "@raftkv/store";
+import { until } from "@raftkv/kit";
+import type { RevisionSummary } from "@raftkv/protocol";
 import { plain, plainStream } from "@raftkv/kit/model";
 import type { Summary } from "@raftkv/kit/model";
 import type { ReplicaSpec, Step } from "./history.js";
@@ -35,7 +37,7 @@ export class Replica {
     return new Replica(directory, spec, told, store);
   }
 
-  /** The hash at the end of the log; what came before was as the model says. */
+  /** The hash at the end of the log, and the times, which the hash omits. What came before was as the model says. */
   async live(): Promise<string> {
     try {
       for (const step of this.#spec.steps) await this.#take(step);
@@ -48,7 +50,7 @@ export class Replica {
       await this.#apply(this.#told.entries.length);
       await this.#compare();
       expect((await this.#store.hashState()).hash).to.equal(hash);
-      return hash;
+      return [hash, ...(await this.#history()).map(({ timeMs }) => timeMs)].join();
     } finally {
       await this.#store.close();
     }
@@ -66,6 +68,11 @@ export class Replica {
         const made = this.#store.checkpoint(durableNow);
         await this.#apply(this.#store.applied.index + step.entries);
         await made;
+        return;
+      }
+      case "collect": {
+        const { floor } = await this.#store.checkpoint(durableNow);
+        await until("the history is collected", () => this.#store.collected >= floor);
         return;
       }
       case "snapshot":
@@ -146,6 +153,20 @@ export class Replica {
     const { summaries } = this.#told;
     const { index } = this.#store.applied;
     expect(await this.#summary(), `after entry ${index}`).to.deep.equal(summaries[index]);
+    const shown = (await this.#history()).map(({ author, deletes, puts, revision }) => ({
+      revision,
+      puts,
+      deletes,
+      author: author && `${author.kind} ${author.client}`,
+    }));
+    const told = this.#told.past.shownAt(this.#store.revision, this.#store.compactionFloor);
+    expect(shown, `the history after entry ${index}`).to.deep.equal(told);
+  }
+
+  async #history(): Promise<readonly RevisionSummary[]> {
+    const range = { start: new Uint8Array(), end: null };
+    const query = { range, fromRevision: 1, toRevision: 0, limit: 1_000, isDeleted: false };
+    return (await this.#machine.past.history(query, { user: 0, originMs: 0 })).revisions;
   }
 
   async #summary(): Promise<Summary> {

@@ -3,6 +3,7 @@ import type { Command, CommandResult, CommittedEntry, Envelope, Op, Txn } from "
 import { Model } from "@raftkv/kit/model";
 import type { ModelEntry, Summary } from "@raftkv/kit/model";
 import type { EntrySpec, InSession } from "./history.js";
+import { ToldPast } from "./past.js";
 
 /** A log, and what the model says of it. */
 export interface Told {
@@ -10,6 +11,7 @@ export interface Told {
   readonly results: readonly (CommandResult | null)[];
   /** After each entry; [0] before the first. */
   readonly summaries: readonly Summary[];
+  readonly past: ToldPast;
 }
 
 const NEVER_GRANTED = 1_000_000;
@@ -25,6 +27,7 @@ class Teller implements Told {
   readonly entries: CommittedEntry[] = [];
   readonly results: (CommandResult | null)[] = [];
   readonly summaries: Summary[];
+  readonly past = new ToldPast();
   readonly #model = new Model();
   readonly #said: { readonly command: Command; readonly envelope: Envelope }[] = [];
   /** The ids of all leases and sessions ever created, including those that have ended. */
@@ -37,6 +40,10 @@ class Teller implements Told {
 
   constructor() {
     this.summaries = [this.#model.summary()];
+  }
+
+  get #hasStamps(): boolean {
+    return this.#model.settings.logFormat >= 8;
   }
 
   add(spec: EntrySpec): void {
@@ -62,7 +69,8 @@ class Teller implements Told {
     }
   }
 
-  #say(command: Command, envelope: Envelope, advanceMs: number): void {
+  #say(command: Command, place: Envelope, advanceMs: number): void {
+    const envelope = this.#hasStamps ? { ...place, client: this.past.clientFor(command, this.#model.index) } : place;
     const stampMs = Math.max(0, this.#model.logTimeMs + advanceMs);
     const body = new Uint8Array(encodedSize(command, envelope));
     encodeInto(command, envelope, stampMs, body, 0);
@@ -73,7 +81,9 @@ class Teller implements Told {
   }
 
   #tell(entry: ModelEntry, kind: CommittedEntry["kind"], body: Uint8Array): void {
+    const [{ keys }, hasStamps] = [this.#model, this.#hasStamps];
     const result = this.#model.apply(entry);
+    if (this.#model.keys !== keys) this.past.note(entry, this.#model, hasStamps);
     this.entries.push({
       index: this.#model.index,
       term: entry.term,
@@ -110,6 +120,14 @@ class Teller implements Told {
         return { ...command, lease: this.#lease(command.lease) };
       case "txn":
         return this.#txn(command);
+      case "undo": {
+        // 0 and 1 stand for the key's last two changes, and other numbers for revisions that may not have changed it.
+        const changes = command.changes.map(({ key, revision }) => ({
+          key,
+          revision: (revision < 2 ? this.past.changesOf(key).at(-1 - revision) : undefined) ?? Math.max(1, this.#model.revision + 3 - revision),
+        }));
+        return { ...command, changes };
+      }
       case "revisionRaise":
         return { ...command, revision: Math.max(1, this.#model.revision + command.revision) };
       case "streamUpkeep":

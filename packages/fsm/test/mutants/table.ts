@@ -1,12 +1,14 @@
 import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { FORMAT_6_MUTANTS } from "./format-6.js";
+import { PAST_MUTANTS } from "./past.js";
 import { USERS_MUTANTS } from "./users.js";
 
 /** Each state machine rule has a mutant, except F6 (the node's). Mutants without a rule break command semantics. */
 export const MUTANTS: readonly Mutant[] = [
   ...FORMAT_6_MUTANTS,
   ...USERS_MUTANTS,
+  ...PAST_MUTANTS,
   mutant(
     "F1",
     "the floor that refuses a compaction is that of this replica's checkpoint",

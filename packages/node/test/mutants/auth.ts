@@ -7,6 +7,10 @@ export const AUTH: readonly Mutant[] = [
     "const need = accessLevelFor(op);",
     'const need = accessLevelFor(op) === "root" && "change" in request ? "login" : accessLevelFor(op);',
   ]),
+  mutantsIn("auth/authorize.ts", "auth/operations")("A10", "the history of a range is not judged", [
+    "request.op === Op.history || (request.op === Op.undoCheck && request.query.revision === 0)",
+    "request.op === Op.undoCheck && request.query.revision === 0",
+  ]),
   mutantsIn("auth/http-guard.ts", "auth/operations")("A1", "a snapshot is for any user", [
     "(listed as AccessLevel)",
     '(listed === "root" ? "login" : (listed as AccessLevel))',

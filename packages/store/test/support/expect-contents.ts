@@ -19,6 +19,7 @@ export async function expectContents(store: Store, model: Model, random: Random)
   if (floor > 0) expect(() => store.get(Buffer.from("a"), { revision: floor - 1 })).to.throw(CompactedError);
   for (let i = 0; i < 4; i++) await expectRange(store, model, random);
   await expectLeases(store, model);
+  if (model.stamps.size > 0) await expectStamps(store, model);
   await expectChanges(store, model, random);
   expect((await store.sizes()).keys).to.equal(model.range({ range: ALL, revision }).length);
   const { hash } = await store.hash();
@@ -66,6 +67,25 @@ function cut(matching: readonly KeyValue[], query: RangeQuery): KeyValue[] {
     entries.push(entry);
   }
   return entries;
+}
+
+/** Follows each key's versions back to the floor. A store with a stamp must have the format for it (S16). */
+function expectStamps(store: Store, model: Model): Promise<void> {
+  return store.readPast((past) => {
+    for (const key of model.keys) {
+      const live = model.get(key, past.floor)?.modRevision;
+      const expected = model.changes
+        .filter((change) => key.equals(change.key) && change.revision <= past.revision)
+        .filter(({ revision }) => revision > past.floor || revision === live)
+        .map(({ revision }) => ({ revision, stamp: model.stamps.get(revision) ?? null }));
+      const found = [];
+      for (let one = past.lastChange(key, past.revision); one !== null; one = past.back(one, one.modRevision - 1))
+        found.unshift({ revision: one.modRevision, stamp: past.stampOf(one) });
+      expectEqual(found, expected, `the stamps of ${key.toString("hex")}`);
+      if (found.some(({ stamp }) => stamp !== null)) expect(store.isStamped).to.equal(true);
+    }
+    return Promise.resolve();
+  });
 }
 
 async function expectLeases(store: Store, model: Model): Promise<void> {

@@ -45,6 +45,14 @@ export function randomLog(random: Random, length: number): Operation[] {
   return operations;
 }
 
+/** Gives the entries after the first `plain` ones stamps, whose numbers have every length. */
+export function stamped(operations: readonly Operation[], plain: number): Operation[] {
+  const number = (at: number): number => [0, 1, 127, 128, 2 ** 21, 2 ** 47][at % 6] ?? 0;
+  return operations.map((operation, at) =>
+    at < plain ? operation : { ...operation, stamp: { logTimeMs: number(at) + at, user: number(at >> 1), client: number(at >> 2) } },
+  );
+}
+
 function randomChange(random: Random, i: number): KeyOperation {
   const key = random.pick(KEYS);
   if (random.chance(0.2)) return { kind: "delete", key };
@@ -78,10 +86,12 @@ export function modelOf(operations: readonly Operation[]): Model {
 
 /** Applies the entries behind the store's applied index, up to `to` included, as one batch of term 1. */
 export async function applyTo(store: Store, operations: readonly Operation[], to: number): Promise<void> {
+  if (needsStamps(store, operations, to)) await store.allowStamps();
   const batch = store.beginBatch();
   for (let index = store.applied.index + 1; index <= to; index++) {
     batch.beginEntry(index, 1);
     const operation = operations[index - 1];
+    batch.stamp = operation?.stamp ?? null;
     for (const change of changesOf(operation)) applyChange(batch, change);
     if (operation?.kind === "compact") compact(store, batch, operation.behind);
   }
@@ -92,12 +102,19 @@ export async function applyTo(store: Store, operations: readonly Operation[], to
 export async function applyAhead(store: Store, operations: readonly Operation[], to: number): Promise<void> {
   for (let index = store.applied.index + 1; index <= to; index++) {
     const operation = operations[index - 1];
+    if (needsStamps(store, operations, index)) await store.allowStamps();
     const batch = store.beginBatch();
+    batch.stamp = operation?.stamp ?? null;
     await store.writeAhead(batch, slowly(batch, changesOf(operation)));
     batch.beginEntry(index, 1);
     if (operation?.kind === "compact") compact(store, batch, operation.behind);
     await store.applyMutationsRaft(batch);
   }
+}
+
+/** Whether the entries up to `to` bring the store's first stamp, which waits for a checkpoint that is being made. */
+export function needsStamps(store: Store, operations: readonly Operation[], to: number): boolean {
+  return !store.isStamped && operations[to - 1]?.stamp !== undefined;
 }
 
 function* slowly(batch: MutationBatch, changes: readonly KeyOperation[]): Generator<void, void, void> {

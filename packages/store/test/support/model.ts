@@ -1,17 +1,17 @@
 import { createHash } from "node:crypto";
-import type { Change, KeyRange, KeyValue, RangeQuery } from "@raftkv/store";
+import type { Change, KeyRange, KeyValue, RangeQuery, Stamp } from "@raftkv/store";
 
 export type KeyOperation =
   | { readonly kind: "put"; readonly key: Buffer; readonly value: Buffer; readonly lease?: number }
   | { readonly kind: "delete"; readonly key: Buffer };
 
-export type Operation =
+export type Operation = { readonly stamp?: Stamp } & (
   | KeyOperation
   /** Several changes at one revision. */
   | { readonly kind: "txn"; readonly operations: readonly KeyOperation[] }
   /** Raises the floor to so many revisions before the current one, where that is a rise. */
   | { readonly kind: "compact"; readonly behind: number }
-  | { readonly kind: "noop" };
+  | { readonly kind: "noop" });
 
 interface ModelVersion {
   readonly modRevision: number;
@@ -28,6 +28,8 @@ export class Model {
   floor = 0;
   readonly #versions = new Map<string, ModelVersion[]>();
   readonly changes: Change[] = [];
+  /** The stamps of the revisions that have one. */
+  readonly stamps = new Map<number, Stamp>();
   /** The revision after each entry; [0] before the first. The same for the floor. */
   readonly revisionAt: number[] = [0];
   readonly floorAt: number[] = [0];
@@ -36,6 +38,7 @@ export class Model {
     if (operation.kind === "compact") this.floor = this.floorAfter(operation, this.revision);
     else if (operation.kind === "txn") this.#transaction(operation.operations);
     else if (operation.kind !== "noop") this.#transaction([operation]);
+    if (operation.stamp !== undefined && this.revision !== this.revisionAt.at(-1)) this.stamps.set(this.revision, operation.stamp);
     this.revisionAt.push(this.revision);
     this.floorAt.push(this.floor);
   }

@@ -4,6 +4,7 @@ import { AUTO_MUTANTS } from "./auto.js";
 import { CALL_MUTANTS } from "./calls.js";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
+import { PAST_MUTANTS } from "./past.js";
 import { QUEUE_MUTANTS } from "./queue.js";
 import { READ_MUTANTS } from "./reads.js";
 import { STATE_MUTANTS } from "./state.js";
@@ -20,4 +21,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...USER_MUTANTS,
   ...UPKEEP_MUTANTS,
   ...AUTO_MUTANTS,
+  ...PAST_MUTANTS,
 ];

@@ -1,0 +1,26 @@
+// Bugs in stamps, history and undo.
+import { mutant } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+export const PAST_MUTANTS: readonly Mutant[] = [
+  mutant("F13", "a forwarded write names another client", "node/src/service/forward/calls-frame.ts", [
+    "encodeInto(call.command, forwardedEnvelope(call),",
+    "encodeInto(call.command, forwardedEnvelope({ user: call.user, client: typeof call.client === 'number' && call.client > 4 ? call.client - 1 : call.client }),",
+  ]),
+  mutant("F14", "an undo reverses a later change", "fsm/src/past/undo.ts", [
+    '  if (last.modRevision !== revision) return only("changed");\n',
+    "",
+  ]),
+  mutant("F14", "the client writes the rest of an undo that has a conflict", "client/src/past/undo.ts", [
+    "if (!isPartial && skipped.length > 0) break;",
+    "",
+  ]),
+  mutant("F14", "an undelete ignores its end", "client/src/past/past.ts", ["toRevision: last?.revision ?? 0", "toRevision: 0"]),
+  mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", ["else if (isQueueKey(key))", "else if (isQueueKey(key) && verdict !== 'restore')"]),
+  mutant("F16", "a stamp comes from the replica's clock", "fsm/src/past/stamps.ts", [
+    "Math.max(state.logTimeMs, stampMs)",
+    "Math.max(state.logTimeMs, stampMs) + (Date.now() % 2)",
+  ]),
+  mutant("F16", "a member's snapshot has no stamps", "node/src/group/replica/replica.ts", ["withStamps = true", "withStamps = false"]),
+  mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", ["if (!maySee)", "if (!maySee && user === 0)"]),
+];
