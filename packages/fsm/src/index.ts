@@ -44,6 +44,7 @@ export {
   CALENDAR_FORMAT,
   LOG_FORMAT,
   LOG_FORMAT_BASE,
+  STAMPS_FORMAT,
   STREAMS_FORMAT,
   demandKnownFormat,
   formatOf,

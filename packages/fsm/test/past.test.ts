@@ -23,7 +23,13 @@ describe("The past in the state machine", () => {
     return log.store.revision;
   };
   const last = async (key: string, user = 0): Promise<RevisionSummary | undefined> => {
-    const query = { range: rangeOfKey(bytes(key)), fromRevision: 1, toRevision: 0, limit: 1, isDeleted: false };
+    const query = {
+      range: rangeOfKey(bytes(key)),
+      fromRevision: 1,
+      toRevision: 0,
+      limit: 1,
+      isDeleted: false,
+    };
     return (await log.machine.past.history(query, { user, originMs: 7 })).revisions[0];
   };
   const clientOf = async (key: string) => (await last(key))?.author?.client;
@@ -81,7 +87,16 @@ describe("The past in the state machine", () => {
     await log.restart();
     await write(put("back", ""), from("c1"));
     const keys = ["k0", "k1", "k2", "k3", "k9999", "new", "late", "back"];
-    expect(await Promise.all(keys.map(clientOf))).to.deep.equal(["c0", null, null, "c3", "c9999", "new", null, "c1"]);
+    expect(await Promise.all(keys.map(clientOf))).to.deep.equal([
+      "c0",
+      null,
+      null,
+      "c3",
+      "c9999",
+      "new",
+      null,
+      "c1",
+    ]);
   });
 
   it("F14: reverses no later change, not even a deletion, and can be repeated", async () => {
@@ -121,10 +136,19 @@ describe("The past in the state machine", () => {
   it("F15: skips a key with a lease in either version, and the keys of streams", async () => {
     const lease = await log.grantLease();
     await write(putWith("a", "1", { lease }));
-    expect(await undo(await write(txn([], [del("a"), putWith("b", "1", { lease })])), ["a", "b"])).to.equal("lease,lease");
+    expect(await undo(await write(txn([], [del("a"), putWith("b", "1", { lease })])), ["a", "b"])).to.equal(
+      "lease,lease",
+    );
     const records = encodeRecords([{ body: bytes("r"), headers: [] }]);
     const name = bytes("s");
-    const appended = await write({ kind: "append", name, records, matchSeq: null, fence: bytes(""), timestampMs: 1 });
+    const appended = await write({
+      kind: "append",
+      name,
+      records,
+      matchSeq: null,
+      fence: bytes(""),
+      timestampMs: 1,
+    });
     expect(await undo(appended, [Buffer.from(chunkKey(name, 0)).toString("latin1")])).to.equal("stream");
   });
 
@@ -143,7 +167,9 @@ describe("The past in the state machine", () => {
   it("F16: merges the two most similar origins when it has too many", async () => {
     const offsetOf = (era: number): number => 10_000 * era - (era === 100 ? 9_999 : 0);
     const errorsMs = async (eras: readonly number[]): Promise<number[]> =>
-      Promise.all(eras.map(async (era) => ((await last(`k${era}`))?.timeMs ?? 0) - ORIGIN_MS - offsetOf(era)));
+      Promise.all(
+        eras.map(async (era) => ((await last(`k${era}`))?.timeMs ?? 0) - ORIGIN_MS - offsetOf(era)),
+      );
     const begin = async (era: number): Promise<void> => {
       await agree(ORIGIN_MS + offsetOf(era));
       await write(put(`k${era}`, ""));
@@ -153,7 +179,9 @@ describe("The past in the state machine", () => {
     await agree(ORIGIN_MS);
     await log.restart();
     await begin(ERAS_MAX);
-    expect(await errorsMs([0, 1, 99, 100, 101, ERAS_MAX - 1, ERAS_MAX])).to.deep.equal([0, 0, 0, -1, 0, 0, 0]);
+    expect(await errorsMs([0, 1, 99, 100, 101, ERAS_MAX - 1, ERAS_MAX])).to.deep.equal([
+      0, 0, 0, -1, 0, 0, 0,
+    ]);
   });
 
   describe("with authentication (A10)", () => {
@@ -161,16 +189,35 @@ describe("The past in the state machine", () => {
 
     beforeEach(async () => {
       [root, ann] = [await addUser(log, "root"), await addUser(log, "ann")];
-      for (const [access, start, end] of [["readwrite", "a", "b"], ["read", "b", "c"], ["write", "c", "d"]] as const)
-        await change(log, { kind: "roleAllow", name: "ann", permission: { access, range: range(start, end) } });
+      for (const [access, start, end] of [
+        ["readwrite", "a", "b"],
+        ["read", "b", "c"],
+        ["write", "c", "d"],
+      ] as const)
+        await change(log, {
+          kind: "roleAllow",
+          name: "ann",
+          permission: { access, range: range(start, end) },
+        });
       await change(log, { kind: "enable" });
-      revision = await write(txn([], ["a", "b", "c", "d"].map((key) => put(key, "1"))), { user: root, ...from("admin") });
+      revision = await write(
+        txn(
+          [],
+          ["a", "b", "c", "d"].map((key) => put(key, "1")),
+        ),
+        { user: root, ...from("admin") },
+      );
     });
 
     it("shows an author only to root and to that user, and keeps the name of a deleted user", async () => {
       await write(put("a2", "1"), { user: ann, ...from("shop") });
       const own = { kind: "client", user: "ann", client: "shop", address: "10.0.0.1" };
-      expect((await last("a", ann))?.author).to.deep.equal({ kind: "hidden", user: null, client: null, address: null });
+      expect((await last("a", ann))?.author).to.deep.equal({
+        kind: "hidden",
+        user: null,
+        client: null,
+        address: null,
+      });
       expect((await last("a2", ann))?.author).to.deep.equal(own);
       await change(log, { kind: "userDelete", name: "ann" });
       const namesake = await addUser(log, "ann");
@@ -188,7 +235,10 @@ describe("The past in the state machine", () => {
     it("omits unreadable keys from the check of a revision", async () => {
       const query = { range: range("", null), revision, fromRevision: 0, toRevision: 0, by: null };
       const { changes } = await log.machine.past.checkUndo(query, { user: ann, originMs: 0 });
-      expect(changes.map(({ key, verdict }) => `${Buffer.from(key).toString()} ${verdict}`)).to.deep.equal(["a restore", "b denied"]);
+      expect(changes.map(({ key, verdict }) => `${Buffer.from(key).toString()} ${verdict}`)).to.deep.equal([
+        "a restore",
+        "b denied",
+      ]);
     });
   });
 });

@@ -139,6 +139,7 @@ export class Frontend {
       whyNot,
       throttle: scheduler.throttle,
       laneTo,
+      logFormatOf: (member) => formation.logFormatOf(formation.serverIdOf(member) ?? ""),
       onAnswered: () => this.#flushProtocols(),
     });
     const { forwarder } = this.forwarding;

@@ -19,7 +19,16 @@ import { byTier, seed } from "@raftkv/kit";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectContents } from "./support/expect-contents.js";
 import { collectAndClose, expectRecords, whenCollected } from "./support/expect-records.js";
-import { KEYS, LEASES, applyAhead, applyTo, durableNow, modelOf, openWithGroup, stamped } from "./support/log.js";
+import {
+  KEYS,
+  LEASES,
+  applyAhead,
+  applyTo,
+  durableNow,
+  modelOf,
+  openWithGroup,
+  stamped,
+} from "./support/log.js";
 import type { KeyOperation, Model, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
@@ -86,7 +95,10 @@ const step: Arbitrary<Step> = oneof(
   { weight: 1, arbitrary: record({ kind: constant("power loss" as const), seed: nat() }) },
 );
 const history = record({
-  operations: tuple(array(operation, { minLength: 10, maxLength: 120, size: "max" }), constantFrom(0, 5, 30, 120)).map(([operations, plain]) => stamped(operations, plain)),
+  operations: tuple(
+    array(operation, { minLength: 10, maxLength: 120, size: "max" }),
+    constantFrom(0, 5, 30, 120),
+  ).map(([operations, plain]) => stamped(operations, plain)),
   steps: array(step, { minLength: 3, maxLength: 30, size: "max" }),
   cacheBytes: constantFrom(0, 5_000, 1_000_000),
   headerBytesMax: constantFrom(0, 2_000, 1_000_000),

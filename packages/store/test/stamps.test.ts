@@ -8,7 +8,15 @@ import { isChange } from "../dist/record/record-keys.js";
 import { STAMPED } from "../dist/record/stamp.js";
 import { makeDirectory, removeDirectories } from "./support/directory.js";
 import { expectContents } from "./support/expect-contents.js";
-import { applyTo, durableNow, modelOf, openWithGroup, randomLog, stamped, whenWritten } from "./support/log.js";
+import {
+  applyTo,
+  durableNow,
+  modelOf,
+  openWithGroup,
+  randomLog,
+  stamped,
+  whenWritten,
+} from "./support/log.js";
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 
@@ -21,7 +29,9 @@ async function formatIn(directory: string): Promise<number> {
 
 async function hasStamps(directory: string): Promise<boolean> {
   const records = [...(await dumpRecords(directory))];
-  return records.some(([key, record]) => isChange(Buffer.from(key, "hex")) && ((record[0] ?? 0) & STAMPED) !== 0);
+  return records.some(
+    ([key, record]) => isChange(Buffer.from(key, "hex")) && ((record[0] ?? 0) & STAMPED) !== 0,
+  );
 }
 
 describe("A store that begins to stamp its changes", () => {
@@ -88,7 +98,9 @@ describe("A store that begins to stamp its changes", () => {
       await applyTo(opened, operations, LENGTH);
       await expectContents(opened, model, random).finally(() => opened.close());
     }
-    expect([...seen]).to.include.members(["6 false", "7 false"]).and.not.include("6 true");
+    expect([...seen])
+      .to.include.members(["6 false", "7 false"])
+      .and.not.include("6 true");
     expect([await formatIn(directory), await hasStamps(directory)]).to.deep.equal([7, true]);
   });
 

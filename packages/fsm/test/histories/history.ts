@@ -1,4 +1,15 @@
-import { array, boolean, constant, constantFrom, integer, nat, oneof, record, subarray, tuple } from "fast-check";
+import {
+  array,
+  boolean,
+  constant,
+  constantFrom,
+  integer,
+  nat,
+  oneof,
+  record,
+  subarray,
+  tuple,
+} from "fast-check";
 import type { Arbitrary } from "fast-check";
 import { rangeOfKey } from "@raftkv/fsm";
 import type { Command, Compare, Delete, Get, Op, Put, Txn } from "@raftkv/fsm";
@@ -314,7 +325,10 @@ const commandOfFormat7: Arbitrary<Command> = oneof(
 const undo: Arbitrary<Command> = record({
   kind: constant("undo" as const),
   changes: tuple(
-    subarray([...KEYS, Buffer.from("n"), Buffer.from(chunkKey(Buffer.from("b"), 0))], { minLength: 1, maxLength: 5 }),
+    subarray([...KEYS, Buffer.from("n"), Buffer.from(chunkKey(Buffer.from("b"), 0))], {
+      minLength: 1,
+      maxLength: 5,
+    }),
     array(constantFrom(0, 0, 0, 0, 0, 1, 1, 2, 3, 6), { minLength: 5, maxLength: 5 }),
   ).map(([keys, revisions]) =>
     keys.toSorted((a, b) => a.compare(b)).map((one, at) => ({ key: one, revision: revisions[at] ?? 0 })),

@@ -27,14 +27,22 @@ export class ToldPast {
   /** Some entries name a known client by its text, as a member does that has not applied the client's first change. */
   clientFor({ kind }: Command, index: number): ClientRef {
     const name = CLIENTS[index % (CLIENTS.length + 1)];
-    if (name === undefined || kind in OWN_KINDS || kind === "revisionRaise" || kind === "catalogChange") return 0;
+    if (name === undefined || kind in OWN_KINDS || kind === "revisionRaise" || kind === "catalogChange")
+      return 0;
     const at = this.#numbered.indexOf(name);
     return at < 0 || index % 7 === 0 ? `10.0.0.1 ${name}` : FIRST_NUMBER + at;
   }
 
-  note({ command, envelope: { client = 0 } }: ModelEntry, { keys: { changes }, revision }: Model, hasStamps: boolean): void {
+  note(
+    { command, envelope: { client = 0 } }: ModelEntry,
+    { keys: { changes }, revision }: Model,
+    hasStamps: boolean,
+  ): void {
     if (command === null || changes.length === 0) return;
-    const name = typeof client === "string" ? client.slice(client.indexOf(" ") + 1) : this.#numbered[client - FIRST_NUMBER];
+    const name =
+      typeof client === "string"
+        ? client.slice(client.indexOf(" ") + 1)
+        : this.#numbered[client - FIRST_NUMBER];
     if (name !== undefined && !this.#numbered.includes(name)) this.#numbered.push(name);
     const author = hasStamps ? `${OWN_KINDS[command.kind] ?? "client"} ${name ?? null}` : null;
     this.#revisions.push({ revision, changes, author });

@@ -70,7 +70,9 @@ class Teller implements Told {
   }
 
   #say(command: Command, place: Envelope, advanceMs: number): void {
-    const envelope = this.#hasStamps ? { ...place, client: this.past.clientFor(command, this.#model.index) } : place;
+    const envelope = this.#hasStamps
+      ? { ...place, client: this.past.clientFor(command, this.#model.index) }
+      : place;
     const stampMs = Math.max(0, this.#model.logTimeMs + advanceMs);
     const body = new Uint8Array(encodedSize(command, envelope));
     encodeInto(command, envelope, stampMs, body, 0);
@@ -124,7 +126,9 @@ class Teller implements Told {
         // 0 and 1 stand for the key's last two changes, and other numbers for revisions that may not have changed it.
         const changes = command.changes.map(({ key, revision }) => ({
           key,
-          revision: (revision < 2 ? this.past.changesOf(key).at(-1 - revision) : undefined) ?? Math.max(1, this.#model.revision + 3 - revision),
+          revision:
+            (revision < 2 ? this.past.changesOf(key).at(-1 - revision) : undefined) ??
+            Math.max(1, this.#model.revision + 3 - revision),
         }));
         return { ...command, changes };
       }

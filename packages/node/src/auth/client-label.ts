@@ -15,11 +15,15 @@ export function clientLabel(name: string, address: string): string {
   return `${plain} ${bytes.toString("utf8", 0, written)}`;
 }
 
-/** Returns the `client` for a write's envelope. A command that changes no key needs none. */
+/**
+ * Returns the `client` for a write's envelope. A command that changes no key needs none.
+ * @param withoutData is for a node that cannot look the client up, such as a witness.
+ */
 export function clientOf(
   { kind }: Command,
   label: string | undefined,
   serving: ServingGroup | null,
+  withoutData: ClientRef = 0,
 ): ClientRef {
   switch (kind) {
     case "put":
@@ -30,7 +34,7 @@ export function clientOf(
     case "streamChange":
     case "leaseRevoke":
     case "undo":
-      return label === undefined ? 0 : (readableData(serving)?.machine.past.clientOf(label) ?? 0);
+      return label === undefined ? 0 : (readableData(serving)?.machine.past.clientOf(label) ?? withoutData);
     default:
       return 0;
   }

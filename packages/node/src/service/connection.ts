@@ -125,7 +125,8 @@ export class Connection implements ServiceConnection {
     const call = new WriteCall(command, {
       caller,
       user: this.#user,
-      client: clientOf(command, this.#label, this.#options.serving()),
+      // The label is dropped on the way if the leader or the log cannot take it yet (F10).
+      client: clientOf(command, this.#label, this.#options.serving(), this.#label),
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
       answer: authority.enabled ? this.#audited(answer) : answer,
       account: { budget, traffic, took: timings.write, beganMs },

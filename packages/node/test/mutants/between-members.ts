@@ -11,6 +11,17 @@ const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record")
 
 /** Errors in what members do for each other, and in what they know of each other. */
 export const BETWEEN_MEMBERS: readonly Mutant[] = [
+  mutantsIn("service/connection.ts", "service/forward/authors")(
+    "F16",
+    "a witness forwards a write without its client",
+    ["this.#options.serving(), this.#label)", "this.#options.serving())"],
+  ),
+  mutantsIn("service/forward/forward-handler.ts", "service/forward/authors")(
+    "F10",
+    "a witness's client is logged before format 8",
+    ["isEarly ? { ...sent, client: 0 } : sent", "isEarly ? { ...sent } : sent"],
+  ),
+  forwarder("F10", "an older leader is sent a client", ["call.dropClient();", "void 0;"]),
   forwarder("C10", "a forwarded write gets a new number each time that it is sent", [
     "if (call.session !== this.#session.id) this.#session.add(call);",
     "this.#session.add(call);",

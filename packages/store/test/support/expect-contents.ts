@@ -79,7 +79,11 @@ function expectStamps(store: Store, model: Model): Promise<void> {
         .filter(({ revision }) => revision > past.floor || revision === live)
         .map(({ revision }) => ({ revision, stamp: model.stamps.get(revision) ?? null }));
       const found = [];
-      for (let one = past.lastChange(key, past.revision); one !== null; one = past.back(one, one.modRevision - 1))
+      for (
+        let one = past.lastChange(key, past.revision);
+        one !== null;
+        one = past.back(one, one.modRevision - 1)
+      )
         found.unshift({ revision: one.modRevision, stamp: past.stampOf(one) });
       expectEqual(found, expected, `the stamps of ${key.toString("hex")}`);
       if (found.some(({ stamp }) => stamp !== null)) expect(store.isStamped).to.equal(true);

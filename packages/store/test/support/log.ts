@@ -49,7 +49,12 @@ export function randomLog(random: Random, length: number): Operation[] {
 export function stamped(operations: readonly Operation[], plain: number): Operation[] {
   const number = (at: number): number => [0, 1, 127, 128, 2 ** 21, 2 ** 47][at % 6] ?? 0;
   return operations.map((operation, at) =>
-    at < plain ? operation : { ...operation, stamp: { logTimeMs: number(at) + at, user: number(at >> 1), client: number(at >> 2) } },
+    at < plain
+      ? operation
+      : {
+          ...operation,
+          stamp: { logTimeMs: number(at) + at, user: number(at >> 1), client: number(at >> 2) },
+        },
   );
 }
 

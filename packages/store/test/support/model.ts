@@ -11,7 +11,8 @@ export type Operation = { readonly stamp?: Stamp } & (
   | { readonly kind: "txn"; readonly operations: readonly KeyOperation[] }
   /** Raises the floor to so many revisions before the current one, where that is a rise. */
   | { readonly kind: "compact"; readonly behind: number }
-  | { readonly kind: "noop" });
+  | { readonly kind: "noop" }
+);
 
 interface ModelVersion {
   readonly modRevision: number;
@@ -38,7 +39,8 @@ export class Model {
     if (operation.kind === "compact") this.floor = this.floorAfter(operation, this.revision);
     else if (operation.kind === "txn") this.#transaction(operation.operations);
     else if (operation.kind !== "noop") this.#transaction([operation]);
-    if (operation.stamp !== undefined && this.revision !== this.revisionAt.at(-1)) this.stamps.set(this.revision, operation.stamp);
+    if (operation.stamp !== undefined && this.revision !== this.revisionAt.at(-1))
+      this.stamps.set(this.revision, operation.stamp);
     this.revisionAt.push(this.revision);
     this.floorAt.push(this.floor);
   }

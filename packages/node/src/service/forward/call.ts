@@ -37,7 +37,7 @@ interface CallOrigin {
 abstract class LeaderCall {
   readonly caller: Caller;
   readonly user: number;
-  readonly client: ClientRef;
+  client: ClientRef;
   /** The deadline, in monotonic milliseconds. */
   readonly expiresAtMs: number;
   /** The id of the copy in flight, the leader that it was sent to, and that leader's term. */
@@ -69,7 +69,7 @@ interface WriteAccount {
 export class WriteCall extends LeaderCall implements BudgetedWrite {
   command: Command;
   /** The encoded size of the forwarded command, including its user but not its session. */
-  readonly commandBytes: number;
+  commandBytes: number;
   readonly bytes: number;
   permitted = false;
   /** The session and sequence number that all copies of the write share (F3). Both are 0 until assigned. */
@@ -90,6 +90,12 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
   /** A session deduplicates resent writes. The two commands that are safe to execute twice need no session. */
   get needsSession(): boolean {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
+  }
+
+  /** Makes the write readable for a leader of an older version (F10). */
+  dropClient(): void {
+    this.client = 0;
+    this.commandBytes = encodedSize(this.command, forwardedEnvelope(this));
   }
 
   proceed(): void {

@@ -54,9 +54,12 @@ export class ForwardHandler {
     this.#member = member;
   }
 
-  write(id: number, command: Command, envelope: Envelope, expiresAtMs: number): void {
+  write(id: number, command: Command, sent: Envelope, expiresAtMs: number): void {
     const { admission, serving, whyNot } = this.#options;
     const now = serving();
+    // A member without data sends its client's label, and does not know whether the log may hold one (F10).
+    const isEarly = typeof sent.client === "string" && now?.data?.replica.machine.past.hasStamps !== true;
+    const envelope = isEarly ? { ...sent, client: 0 } : sent;
     const refusal = now === null ? unavailable(whyNot()) : refusalOf(command, envelope, now);
     if (refusal !== null) this.#member.refused(id, refusal);
     else admission.admit(new ForwardedProposal(this.#member, { id, command, envelope, expiresAtMs }));

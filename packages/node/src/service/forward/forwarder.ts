@@ -1,4 +1,4 @@
-import { MEMBER_USER, NO_SESSION } from "@raftkv/fsm";
+import { MEMBER_USER, NO_SESSION, STAMPS_FORMAT } from "@raftkv/fsm";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { ByNumber, REPLY_ERROR } from "@raftkv/protocol";
 import type { LeaderHint, Reply } from "@raftkv/protocol";
@@ -38,6 +38,8 @@ export type LeaderLane = Pick<ForwardLane, "isUnknownThere" | "open" | "send">;
 
 export interface ForwarderOptions extends ForwardHandlerOptions {
   readonly laneTo: (member: string) => LeaderLane | null;
+  /** Returns the newest log format that a member supports, or null if that is unknown. */
+  readonly logFormatOf: (member: string) => number | null;
 }
 
 /**
@@ -336,7 +338,10 @@ export class Forwarder {
       for (let bytes = 0; to < calls.length && bytes < FRAME_BYTES; to += 1) {
         const call = calls[to] as Call;
         this.#noteSent(call, this.#leader?.name ?? "");
-        if (call instanceof WriteCall) bytes += call.commandBytes;
+        if (!(call instanceof WriteCall)) continue;
+        if (typeof call.client === "string" && (this.#options.logFormatOf(call.sentTo) ?? 0) < STAMPS_FORMAT)
+          call.dropClient();
+        bytes += call.commandBytes;
       }
       const part = calls.slice(from, to);
       if (lane.send(callsFrame(part, head, nowMs))) continue;

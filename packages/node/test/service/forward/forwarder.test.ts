@@ -27,17 +27,19 @@ interface Copy {
 /** A follower's forwarder, whose leaders the test plays. */
 class Follower {
   readonly outcomes: string[] = [];
+  readonly clients: unknown[] = [];
   isLeaderOld = false;
   requestsSent = 0;
   #copies: Copy[] = [];
   readonly forwarder = new Forwarder({
     serving: () => null,
+    logFormatOf: (member) => (member === "old" ? 7 : 8),
     laneTo: (to) => ({
       isUnknownThere: this.isLeaderOld,
       open: () => true,
       send: (frame) => this.#take(to, frame),
     }),
-  } as Pick<ForwarderOptions, "serving" | "laneTo"> as ForwarderOptions);
+  } as Pick<ForwarderOptions, "serving" | "laneTo" | "logFormatOf"> as ForwarderOptions);
 
   constructor() {
     this.elect("n1", 1);
@@ -47,12 +49,12 @@ class Follower {
     this.forwarder.leaderChanged({ name, address: "", term });
   }
 
-  write(command: Command = put("k")): void {
+  write(command: Command = put("k"), client: number | string = 0): void {
     const answer = {
       done: ({ kind }: CommandResult) => void this.outcomes.push(kind),
       refused: ({ code }: RequestRefusal) => void this.outcomes.push(code),
     };
-    const from = { caller: CALLER, expiresAtMs: FAR_MS, answer };
+    const from = { caller: CALLER, client, expiresAtMs: FAR_MS, answer };
     this.forwarder.add(new WriteCall(command, from), true);
   }
 
@@ -83,7 +85,9 @@ class Follower {
     const reader = new ByteReader((message) => new Error(message));
     for (reader.open(writes); reader.at < writes.length;) {
       const [id, number] = [reader.varint(), reader.varint(), reader.varint()];
-      this.#copies.push({ id, to, kind: decode(reader.blob()).command.kind, session, number, answeredBelow });
+      const { command, envelope } = decode(reader.blob());
+      if (envelope.client !== undefined) this.clients.push(`${envelope.client} to ${to}`);
+      this.#copies.push({ id, to, kind: command.kind, session, number, answeredBelow });
     }
     this.requestsSent += requests.length;
     return true;
@@ -101,6 +105,14 @@ describe("passing calls to the leader (C10)", () => {
     follower.write();
     await follower.grantSession(7);
     first = await follower.one();
+  });
+
+  it("F10: sends a client's label only to a leader that can read it", async () => {
+    follower.write(put("k"), "10.0.0.1 etcd");
+    await follower.one();
+    follower.elect("old", 2);
+    expect(await follower.sent()).to.have.length(2);
+    expect(follower.clients).to.deep.equal(["10.0.0.1 etcd to n1"]);
   });
 
   it("sends a write again under its number when the way breaks, and when the leader changes", async () => {

@@ -1,4 +1,4 @@
-import { NO_SESSION, decode } from "@raftkv/fsm";
+import { NO_SESSION, STAMPS_FORMAT, decode } from "@raftkv/fsm";
 import type { Catalog, Command, CommandResult } from "@raftkv/fsm";
 import { Model, trimPointOf } from "@raftkv/kit/model";
 import type { ModelChange, ModelKeys, ModelStreams } from "@raftkv/kit/model";
@@ -10,7 +10,6 @@ import { Stamps } from "./stamps.js";
 
 /** Encoding the small state is too slow for every entry, so the replicas are compared at every such index. */
 const COMPARED_EVERY = 32;
-const STAMPS_FORMAT = 8;
 
 /** An entry of the log, and the model's state after it. */
 export interface Step {
@@ -119,7 +118,13 @@ export class Ledger {
     const step = this.#note(command, expected, model.keys === keys ? [] : model.keys.changes);
     const name = state.users.numbered(envelope.user ?? 0)?.name;
     const user = name === undefined ? null : Buffer.from(name, "latin1").toString();
-    this.stamps.note(step, { client: envelope.client, user, logTimeMs: model.logTimeMs, hasStamps });
+    this.stamps.note(step, {
+      client: envelope.client,
+      user,
+      logTimeMs: model.logTimeMs,
+      isTimed: stampMs > 0,
+      hasStamps,
+    });
     return step;
   }
 

@@ -26,6 +26,8 @@ export interface Stamped {
   /** It is null before log format 8. */
   readonly author: Author | null;
   readonly logTimeMs: number;
+  /** False if the leader had not yet applied its first entry, which starts its log time (F5). */
+  readonly isTimed: boolean;
   agreement: Agreement | null;
 }
 
@@ -33,6 +35,7 @@ export interface Logged {
   readonly client: Envelope["client"];
   readonly user: string | null;
   readonly logTimeMs: number;
+  readonly isTimed: boolean;
   readonly hasStamps: boolean;
 }
 
@@ -44,7 +47,7 @@ export class Stamps {
   #agreement: Agreement | null = null;
   #undated: Stamped[] = [];
 
-  note(step: Step, { client = 0, hasStamps, logTimeMs, user }: Logged): void {
+  note(step: Step, { client = 0, hasStamps, isTimed, logTimeMs, user }: Logged): void {
     const { changes, command, revision, term } = step;
     if (this.#agreement?.step.term !== term) this.#agreement = null;
     if (command?.kind === "calendar") {
@@ -58,7 +61,13 @@ export class Stamps {
     const [, address = null, name = null] = /^(\S*) (.*)$/s.exec(label ?? "") ?? [];
     const kind = OWN_KINDS[command.kind] ?? "client";
     const author = kind === "client" ? { kind, user, client: name, address } : { kind, ...NOBODY };
-    const stamped = { step, author: hasStamps ? author : null, logTimeMs, agreement: this.#agreement };
+    const stamped = {
+      step,
+      author: hasStamps ? author : null,
+      logTimeMs,
+      isTimed,
+      agreement: this.#agreement,
+    };
     this.byRevision.set(revision, stamped);
     if (stamped.agreement === null) this.#undated.push(stamped);
     for (const { key } of changes) {

@@ -15,12 +15,24 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "if (!isPartial && skipped.length > 0) break;",
     "",
   ]),
-  mutant("F14", "an undelete ignores its end", "client/src/past/past.ts", ["toRevision: last?.revision ?? 0", "toRevision: 0"]),
-  mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", ["else if (isQueueKey(key))", "else if (isQueueKey(key) && verdict !== 'restore')"]),
+  mutant("F14", "an undelete ignores its end", "client/src/past/past.ts", [
+    "toRevision: last?.revision ?? 0",
+    "toRevision: 0",
+  ]),
+  mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", [
+    "else if (isQueueKey(key))",
+    "else if (isQueueKey(key) && verdict !== 'restore')",
+  ]),
   mutant("F16", "a stamp comes from the replica's clock", "fsm/src/past/stamps.ts", [
     "Math.max(state.logTimeMs, stampMs)",
     "Math.max(state.logTimeMs, stampMs) + (Date.now() % 2)",
   ]),
-  mutant("F16", "a member's snapshot has no stamps", "node/src/group/replica/replica.ts", ["withStamps = true", "withStamps = false"]),
-  mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", ["if (!maySee)", "if (!maySee && user === 0)"]),
+  mutant("F16", "a member's snapshot has no stamps", "node/src/group/replica/replica.ts", [
+    "withStamps = true",
+    "withStamps = false",
+  ]),
+  mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", [
+    "if (!maySee)",
+    "if (!maySee && user === 0)",
+  ]),
 ];

@@ -67,12 +67,14 @@ export class Claims {
   }
 
   #checkTime(stamped: Stamped, { callMs }: Claim): void {
-    const { agreement, step } = stamped;
+    const { agreement, isTimed, step } = stamped;
     const timeMs = timeOf(stamped);
     if (agreement === null || timeMs === null) return;
     const atMs = timeMs - this.#cluster.driver.machine.wallMs(0);
-    // If the term ends before its time is agreed, the next origin includes the gap after the write too (F16).
-    const latestMs = (agreement.step.term === step.term ? step : agreement.step).atMs;
+    // If the term ends before its time is agreed, the next origin includes the gap after the write too (F16). A write
+    // to a leader that is still catching up is dated when that leader's log time starts.
+    const latestMs =
+      agreement.step.term === step.term && isTimed ? step.atMs : Math.max(step.atMs, agreement.step.atMs);
     const slackMs = TOLERANCE_MS + DRIFT * latestMs;
     if (atMs < callMs - slackMs || atMs > latestMs + slackMs)
       throw new Error(
