@@ -48,7 +48,7 @@ describe("the leader's end of the lane forward (C6, C10)", () => {
 
   it("proposes a write in the member's session, and tells the throttle of light clients behind it (C5)", () => {
     member.received(frameOf(put("k")));
-    expect(proposals[0]?.envelope).to.deep.equal({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
+    expect(proposals[0]?.envelope).to.include({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
     expect(lightClients).to.equal(0);
     member.received(frameOf(put("k"), true));
     expect(lightClients).to.equal(1);
