@@ -51,7 +51,9 @@ class Teller implements Told {
       case "command": {
         const command = this.#resolved(spec.command);
         const envelope = spec.inSession === null ? NO_SESSION : this.#envelope(spec.inSession);
-        this.#said.push({ command, envelope });
+        // No leader lowers the log format, as the retry of an earlier raise would.
+        if (command.kind !== "settingsChange" || !("logFormat" in command.settings))
+          this.#said.push({ command, envelope });
         this.#say(command, envelope, spec.advanceMs);
         return;
       }

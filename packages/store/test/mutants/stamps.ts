@@ -5,8 +5,8 @@ const inCheckpointer = mutantsIn("checkpoint/checkpointer.ts", "stamps");
 
 export const MUTANTS_OF_STAMPS: readonly Mutant[] = [
   inCheckpointer("S16", "the checkpoint is not rewritten before the first stamp", [
-    "      if (stamped !== null) await this.#orFail(() => writeCheckpoint(fileSystem, directory, stamped));\n",
-    "      void [fileSystem, directory];\n",
+    "    if (stamped !== null) await this.#orFail(() => writeCheckpoint(fileSystem, directory, stamped));\n",
+    "    void [fileSystem, directory];\n",
   ]),
   inCheckpointer("S16", "every checkpoint has the format of stamps", [
     "return this.isStamped ? {",
