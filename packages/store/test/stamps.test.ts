@@ -96,7 +96,8 @@ describe("A store that begins to stamp its changes", () => {
       seen.add(`${await formatIn(after)} ${await hasStamps(after)}`);
       const opened = await openWithGroup(after);
       await applyTo(opened, operations, LENGTH);
-      await expectContents(opened, model, random).finally(() => opened.close());
+      await expectContents(opened, model, random);
+      await opened.close();
     }
     expect([...seen])
       .to.include.members(["6 false", "7 false"])

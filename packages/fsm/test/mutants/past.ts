@@ -68,8 +68,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "stampMs",
   ]),
   inOrigins("F16", "an origin dates only the changes after its entry", [
-    "    if (eras.at(-1)?.originMs === 0) return;\n",
-    "",
+    "if (this.#eras.at(-1)?.originMs !== 0) this.#begin(revision);",
+    "if (this.#eras.at(-1)?.originMs === 0) this.agree(this.#eras.at(-2)?.originMs ?? 0);\n    this.#begin(revision);",
   ]),
   inOrigins("F16", "the least similar origins merge", ["Math.min(...steps)", "Math.max(...steps)"]),
   mutantsIn("state/machine-state.ts", "past")("F16", "a new term keeps the origin of the last one", [

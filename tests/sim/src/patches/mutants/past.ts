@@ -20,8 +20,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "toRevision: 0",
   ]),
   mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", [
-    "else if (isQueueKey(key))",
-    "else if (isQueueKey(key) && verdict !== 'restore')",
+    "else if (QUEUE_KEY.test(",
+    "else if (verdict !== 'restore' && QUEUE_KEY.test(",
   ]),
   mutant("F16", "a stamp comes from the replica's clock", "fsm/src/past/stamps.ts", [
     "Math.max(state.logTimeMs, stampMs)",
