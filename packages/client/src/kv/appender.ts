@@ -306,7 +306,7 @@ export class Appender {
     // them here could deadlock.
     const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
-    const reporting = this.#reporting === null || isInside ? [] : [this.#reporting];
+    const reporting = this.#reporting === null ? [] : [this.#reporting];
     const all = [...reporting, ...this.#batches, ...waiting].map((batch) => {
       if (isInside && batch.answer !== null) return Promise.resolve();
       const listeners = isInside ? batch.onAnswered : batch.onReported;
