@@ -229,6 +229,16 @@ describe("The small state of the machine (F3)", () => {
     );
   });
 
+  it("has no piece for what was never used, so that older members encode the same bytes (F10)", () => {
+    expect([...pieces(read(new Map())).keys()]).to.deep.equal([
+      "catalog",
+      "clock",
+      "leases",
+      "sessions",
+      "settings",
+    ]);
+  });
+
   it("that is none, is cut short or goes on is refused, naming the piece", () => {
     const state = read(new Map());
     state.leases.grant(5, 100, 7);

@@ -89,6 +89,18 @@ describe("a consumer (C12)", () => {
       }
     });
 
+    it("while it is imported under the id that the imported position happens to have", async () => {
+      const [stream, copy] = [await filled(3), real.fresh()];
+      await drain(stream);
+      await copy.create();
+      const id = (await copy.info())?.id;
+      const position = (await textAt(keyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
+      await real.client.put(keyOf(copy), position);
+      expect([await drain(copy), await textAt(keyOf(copy))]).to.deep.equal(["", position]);
+      await fill(copy, 0, 4, 1);
+      expect(await drain(copy)).to.equal("3");
+    });
+
     it("from a shorter one with old times, once that has stopped growing", async () => {
       const stream = await filled(3);
       await drain(stream);

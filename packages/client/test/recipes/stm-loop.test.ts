@@ -1,0 +1,50 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { expect } from "chai";
+import { transact } from "../../dist/recipes/stm.js";
+import { fakeCluster } from "../support/fake-cluster.js";
+import { cleanUp } from "../support/help.js";
+import { hidePauses, skipTime } from "../support/steady-clock.js";
+
+const OPTIONS = { timeoutMs: 600_000, requestMsMin: 0 };
+const CONTEXT = { prefix: "", closed: new AbortController().signal, requestTimeoutMs: 600_000 };
+
+describe("the retries of client.stm", () => {
+  beforeEach(hidePauses);
+  afterEach(cleanUp);
+
+  it("do not back off for a caller that has aborted already", async () => {
+    const caller = new AbortController();
+    const commit = (): Promise<boolean> => {
+      // The backoff grows with the time that the run took.
+      skipTime(100_000);
+      caller.abort("aborted");
+      return Promise.resolve(false);
+    };
+    const ended = transact(CONTEXT as never, () => undefined, { ...OPTIONS, signal: caller.signal, commit });
+    expect(await Promise.race([ended.catch((reason: unknown) => reason), nextTurn("waits")])).to.equal(
+      "aborted",
+    );
+  });
+
+  it("let a first run give way to an urgent transaction only while half of its time is left", async () => {
+    const client = await (await fakeCluster()).connect();
+    const outcomeAfter = (tookMs: number): Promise<unknown> => {
+      const caller = new AbortController();
+      const turns = { isClaimed: () => (caller.abort("gives way"), true) };
+      const options = { ...OPTIONS, signal: caller.signal, commit: () => Promise.resolve(true) };
+      return transact(
+        { ...CONTEXT, client, turns } as never,
+        async (tx) => {
+          await tx.get("k");
+          skipTime(tookMs);
+          return "commits";
+        },
+        options,
+      ).catch((reason: unknown) => reason);
+    };
+    expect([await outcomeAfter(200_000), await outcomeAfter(300_001)]).to.deep.equal([
+      "gives way",
+      "commits",
+    ]);
+  });
+});

@@ -1,0 +1,36 @@
+import { expect } from "chai";
+import { toSettings } from "../../dist/options/options.js";
+import type { Connection } from "../../dist/transport/connection.js";
+import { LeaderFinder } from "../../dist/transport/leader-finder.js";
+
+describe("a relayed connection to the leader", () => {
+  it("gets no more writes once another node leads", async () => {
+    const n1 = { name: "n1", address: "n1:7401", term: 1 };
+    const welcome = { nodeName: "n1", clusterId: "c", leader: n1, members: [] };
+    const stub = (more: object) =>
+      ({
+        mayAsk: true,
+        inFlight: new Map(),
+        isDirectTo: () => false,
+        close: () => undefined,
+        ...more,
+      }) as never;
+    const relayed: Connection = stub({ address: "n3:7401", isRelayed: true, isOpen: true, welcome });
+    const dialed = [relayed];
+    const finder = new LeaderFinder(
+      toSettings({ endpoints: ["n3:7401"] }),
+      { tryAgain: () => undefined, superseded: () => undefined, left: () => undefined } as never,
+      // No later dial ever opens.
+      ({ address }) => dialed.pop() ?? stub({ address, isOpen: false, welcome: null }),
+    );
+    try {
+      finder.seek();
+      finder.opened(relayed, welcome as never);
+      expect(finder.connectionFor("write")).to.equal(relayed);
+      finder.leaderChanged(relayed, { name: "n2", address: "n2:7401", term: 2 });
+      expect(finder.connectionFor("write")).to.equal(null);
+    } finally {
+      await finder.close();
+    }
+  });
+});
