@@ -8,10 +8,12 @@ import { Audit } from "../../dist/auth/audit.js";
 import { Authority } from "../../dist/auth/authority.js";
 import { checkSettings, validateChange } from "../../dist/auth/changes.js";
 import type { ChangeContext } from "../../dist/auth/changes.js";
+import { httpLogin } from "../../dist/auth/http-guard.js";
 import { ANONYMOUS } from "../../dist/auth/login.js";
 import { FairQueue } from "../../dist/auth/passwords/fair-queue.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting } from "../../dist/auth/passwords/scrypt.js";
+import { NOT_CURRENT, WRONG_TICKET } from "../../dist/auth/refusals.js";
 import { issueTicket, userOfTicket } from "../../dist/auth/tickets.js";
 import { listingReply } from "../../dist/native/reads/listings.js";
 import type { EventForm } from "../../dist/service/watch/watcher.js";
@@ -115,6 +117,22 @@ describe("a ticket (A5)", () => {
       expect(userOfTicket(bytes.toString("base64url"), USERS, "c", 0), `bit ${bit}`).to.equal(null);
     }
   });
+
+  it("of an unknown user is wrong over HTTP, unless this member may only be behind", async () => {
+    const answerAt = (isConfirmed: boolean) => {
+      const authority = {
+        enabled: true,
+        isConfirmed,
+        isAhead: () => true,
+        ofSocket: () => ANONYMOUS,
+        ofTicket: () => Promise.resolve(null),
+        audit: { refused: () => undefined },
+      };
+      const request = { headers: { authorization: "Bearer ticket" } };
+      return httpLogin(request as never, authority as never, { requestTimeoutMs: 1 } as never);
+    };
+    expect([await answerAt(true), await answerAt(false)]).to.deep.equal([WRONG_TICKET, NOT_CURRENT]);
+  });
 });
 
 describe("audit lines (A6)", () => {
@@ -127,6 +145,20 @@ describe("audit lines (A6)", () => {
     expect(lines).to.have.lengthOf(12);
     expect(lines[10]).to.include('changed the users: userAdd \\"ann\\""');
     expect(lines[11]).to.include("990 more");
+  });
+
+  it("name the keys that a role is given", () => {
+    const lines: string[] = [];
+    const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
+    const permission = {
+      access: "append",
+      range: { start: Buffer.from("a"), end: Buffer.from("b") },
+    } as const;
+    audit.changed(audit.actor(ANONYMOUS), { kind: "roleAllow", name: "r", permission }, true);
+    audit.close();
+    expect(JSON.parse(lines.join())).to.include({
+      msg: 'changed the users: roleAllow "r" append from "a" to "b"',
+    });
   });
 });
 
@@ -260,5 +292,16 @@ describe("a change of a user", () => {
       (password) => validateChange({ kind: "userAdd", name: "ann", password }) !== null,
     );
     expect(isRefused).to.deep.equal([false, false, true, true, true]);
+  });
+
+  it("adds no user or role without a name", () => {
+    const refusals = [
+      validateChange({ kind: "userAdd", name: "", password: RIGHT }),
+      validateChange({ kind: "roleAdd", name: "" }),
+    ];
+    expect(refusals.map((refusal) => refusal?.message)).to.deep.equal([
+      "the name is empty",
+      "the name is empty",
+    ]);
   });
 });

@@ -1,10 +1,12 @@
 import { createHash, randomBytes, scryptSync } from "node:crypto";
 import { expect } from "chai";
 import type { UsersView } from "@raftkv/fsm";
+import { Hasher } from "../../dist/auth/passwords/hasher.js";
 import { Passwords } from "../../dist/auth/passwords/passwords.js";
 import { hashWith, newSecret, newSetting, workOf } from "../../dist/auth/passwords/scrypt.js";
 import { TokensInUse } from "../../dist/auth/tokens-in-use.js";
 import { AUTH_KNOBS } from "../../dist/settings/knobs/auth-knobs.js";
+import { withSetClock } from "../support/set-clock.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const unpadded = (some: Buffer): string => some.toString("base64").replaceAll("=", "");
@@ -93,6 +95,32 @@ describe("a password", () => {
   it("is hashed with one of OWASP's settings by default and above, in 32 MiB by default", () => {
     const costs = [0, 1, 2].map((more) => newSetting(AUTH_KNOBS.passwordCost.default + more).split("$")[2]);
     expect(costs).to.deep.equal(["ln=15,r=8,p=3", "ln=16,r=8,p=2", "ln=17,r=8,p=1"]);
+  });
+});
+
+describe("guessing (A7)", () => {
+  const real = Object.getOwnPropertyDescriptors(Hasher.prototype);
+  afterEach(() => Object.defineProperties(Hasher.prototype, real));
+
+  it("moves to the low-priority hasher after five wrong passwords in a row, until a second passes without one", async () => {
+    const used: Hasher[] = [];
+    Hasher.prototype.hash = function (setting, password) {
+      used.push(this);
+      return Promise.resolve(hashWith(setting, password));
+    };
+    const users = { enabled: true, changes: 0, named: () => null, all: () => [] } as unknown as UsersView;
+    const passwords = new Passwords({ cost: 2, waitingMax: 9 });
+    const asking = { address: "", name: "ann", isWanted: () => true };
+    await withSetClock(async (pass) => {
+      for (const pauseMs of [0, 0, 999, 0, 0, 0, 1_000, 0]) {
+        pass(pauseMs);
+        await passwords.check(asking, { password: bytes("guess"), legacyForm: null }, () =>
+          Promise.resolve(users),
+        );
+      }
+    });
+    passwords.close();
+    expect(used.map((hasher) => Number(hasher !== used[0]))).to.deep.equal([0, 0, 0, 0, 0, 1, 0, 0]);
   });
 });
 

@@ -28,7 +28,12 @@ describe("what a node knows of the members (R21, R25)", () => {
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
   /** @param members as they stand in `--initial-cluster`, but for their addresses. */
-  function formation(name: string, start: "init" | "join", members = Object.keys(PEERS)): Formation {
+  function formation(
+    name: string,
+    start: "init" | "join" | "auto",
+    members = Object.keys(PEERS),
+    more = {},
+  ): Formation {
     const place = (member: string): string => {
       const [plain = "", ...kind] = member.split("/");
       return `${plain}=${[PEERS[plain], ...kind].join("/")}`;
@@ -43,6 +48,7 @@ describe("what a node knows of the members (R21, R25)", () => {
         initialCluster: members.map(place).join(","),
         witness: members.includes(`${name}/witness`),
         logLevel: "silent",
+        ...more,
       },
       {},
     );
@@ -109,6 +115,21 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect([founder.formed, events]).to.deep.equal([false, []]);
   });
 
+  it("a node with --cluster-id does not join another cluster that lists it (R31)", () => {
+    const node = formation("n1", "auto", undefined, { clusterId: "d".repeat(32) });
+    const all = [member("n1", { serverId: node.record.serverId }), member("n2"), member("n3")];
+    expect(node.meet(formed("n2", all, 7))?.code).to.equal("WRONG_CLUSTER");
+    expect([node.record.clusterId, events]).to.deep.equal([null, []]);
+  });
+
+  it("a founder counts as kept out when it has refused a cluster, not when it has refused another founder", () => {
+    const n1 = formation("n1", "init", ["n1", "n2"]);
+    expect(n1.meet(formation("n2", "init").identity())?.code).to.equal("WRONG_CLUSTER");
+    expect(n1.standing.of(n1.record)).to.equal(null);
+    n1.meet(formed("n2", [member("n1", { serverId: n1.record.serverId }), member("n2"), member("n3")], 0));
+    expect(n1.standing.of(n1.record)?.code).to.equal("WRONG_CLUSTER");
+  });
+
   /** A member that has joined, and knows the members as they stand at `index`. */
   function joined(index: number): { node: Formation; all: PeerMember[] } {
     const node = formation("n1", "join");
@@ -173,6 +194,15 @@ describe("what a node knows of the members (R21, R25)", () => {
       peer: "127.0.0.1:7503",
       client: n3.advertiseClient,
     });
+  });
+
+  it("dials the members again only after a handshake that tells a new address", () => {
+    const { all, node } = joined(5);
+    events.length = 0;
+    node.meet(formed("n2", all, 5));
+    expect(events).to.deep.equal([]);
+    node.meet({ ...formed("n2", all, 5), advertisePeer: "127.0.0.1:7999" });
+    expect(events).to.deep.equal(["members"]);
   });
 
   it("a server that is not among later members was removed, whoever has its name now (R25)", () => {

@@ -158,13 +158,13 @@ describe("the peer address (R25, C6)", () => {
     return cut;
   }
 
-  it("takes messages only over a connection whose handshake named this cluster (R25)", async () => {
+  it("takes messages only for its group, and over a connection whose handshake named this cluster (R25)", async () => {
     const later = term((await nodes.leader()).term + 10);
     const ends = { from: serverId(honest().serverId), to: serverId(status.serverId) };
     // Whatever else it says, a message of a later term makes a server adopt that.
     const message = { kind: "heartbeatResponse", ...ends, term: later, readRound: 0, sentMicros: 0 } as const;
-    const frame = encodePeerFrame(groupId(1), [peerMessageToWire(message)]);
-    const termAfter = async (clusterId: string | null): Promise<number> => {
+    const termAfter = async (clusterId: string | null, group = 1): Promise<number> => {
+      const frame = encodePeerFrame(groupId(group), [peerMessageToWire(message)]);
       const { socket, answer } = await dial(encodePeerHello({ ...honest(), clusterId }));
       expect(answer?.accepted, "a member that has not formed yet is greeted").to.equal(true);
       socket.send(frame);
@@ -175,6 +175,7 @@ describe("the peer address (R25, C6)", () => {
       return (await nodes.status("n1")).term;
     };
     expect(await termAfter(null)).to.be.below(later);
+    expect(await termAfter(status.clusterId, 2)).to.be.below(later);
     expect(await termAfter(status.clusterId)).to.be.at.least(later);
     await nodes.leader();
   });
@@ -192,5 +193,14 @@ describe("the peer address (R25, C6)", () => {
     ).bytes;
     expect(await cutBy(append(foreign)), "another group's").to.equal(true);
     expect((await nodes.leader()).role, "and the cluster serves").to.equal("leader");
+  });
+
+  // This test ends n1, so it comes last.
+  it("believes a member, but no peer that it refuses, when told that it has lost data (R27)", async () => {
+    const floors = [{ serverId: status.serverId, term: 1e6, index: 1e6 }];
+    expect(await refusalOf({ ...honest(), clusterId: "0".repeat(32), floors })).to.equal("WRONG_CLUSTER");
+    expect((await nodes.status("n1")).failure).to.equal(null);
+    await refusalOf({ ...honest(), floors });
+    expect((await nodes.status("n1")).failure).to.include({ code: "OLDER_COPY" });
   });
 });

@@ -1,4 +1,4 @@
-import { existsSync, truncateSync } from "node:fs";
+import { existsSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
@@ -41,6 +41,21 @@ describe("damage that cannot heal (S12)", () => {
     expect(await read).to.equal("refused");
     expect(message).to.contain("invoice/17");
     expect(remedyFor(nodes.option("n1"))).to.contain("raftkv snapshot restore");
+  });
+
+  it("is not waited out by a node whose only other member is a witness: it tries its store again (R24)", async () => {
+    nodes = await startCluster({ nodes: 1 });
+    const { listenPeer } = await nodes.prepareToJoin("n2");
+    const client = await nodes.connect();
+    await client.put("k", "kept");
+    await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, witness: true });
+    await nodes.stop("n1");
+    writeFileSync(join(groupDirectory(nodes, "n1"), "damaged.json"), "");
+    await nodes.launch("n1");
+    await until("n1 leads or has failed", async () => /leader|failed/.test((await nodes.status("n1")).role));
+    expect((await nodes.status("n1")).failure).to.equal(null);
+    expect((await client.get("k"))?.text()).to.equal("kept");
+    await client.close();
   });
 
   it("is named by the start after a crash, if it is a table that would kill the node with SIGBUS", async () => {

@@ -12,34 +12,44 @@ describe("a damaged store (S12, R26)", () => {
   beforeEach(() => (directory = temporaryDirectory()));
   afterEach(() => rmSync(directory, { recursive: true }));
 
+  /** Returns what a node does that was already healing when it started, and is given a snapshot of `index`. */
+  function stepAt(index: number, voters: readonly string[]): string {
+    let taken = "waits";
+    const healing = new Healing({
+      self: "a",
+      raft: {
+        configuration: { voters, outgoing: [], learners: [], witnesses: [] },
+        status: () => ({ isStoreDamaged: true, appliedIndex: 5, leader: "b" }),
+        mayRestoreStore: (at: number) => at <= 8,
+      },
+      replica: { directory, damage, generation: 1, appliedIndex: 6, damaged: () => {} },
+      applier: { appliedIndex: 7, suspend: async () => {} },
+      snapshots: {
+        given: { index },
+        storeDamaged: () => {},
+        ask: (_: unknown, least: number) => (taken = `asks for ${least}`),
+        install: () => new Promise(() => (taken = `installs ${index}`)),
+      },
+      idleMs: 1_000,
+      logger: pino({ enabled: false }),
+      isStopped: () => false,
+      onFailed: (error: unknown) => (taken = error === damage ? "fails" : String(error)),
+    } as never);
+    healing.tick(performance.now());
+    return taken;
+  }
+
   for (const [index, step] of [
     [6, "asks for 7"],
     [7, "installs 7"],
     [9, "waits"],
   ] as const) {
     it(`${step} when it has applied 7, its log ends at 8, and it is given a snapshot of ${index}`, () => {
-      let taken = "waits";
-      const healing = new Healing({
-        self: "a",
-        raft: {
-          configuration: { voters: ["a", "b"], outgoing: [], learners: [], witnesses: [] },
-          status: () => ({ isStoreDamaged: true, appliedIndex: 5, leader: "b" }),
-          mayRestoreStore: (at: number) => at <= 8,
-        },
-        replica: { directory, damage, generation: 1, appliedIndex: 6, damaged: () => {} },
-        applier: { appliedIndex: 7, suspend: async () => {} },
-        snapshots: {
-          given: { index },
-          storeDamaged: () => {},
-          ask: (_: unknown, least: number) => (taken = `asks for ${least}`),
-          install: () => new Promise(() => (taken = `installs ${index}`)),
-        },
-        idleMs: 1_000,
-        logger: pino({ enabled: false }),
-        isStopped: () => false,
-      } as never);
-      healing.tick(performance.now());
-      expect(taken).to.equal(step);
+      expect(stepAt(index, ["a", "b"])).to.equal(step);
     });
   }
+
+  it("ends its node once no other member is left to heal from", () => {
+    expect(stepAt(9, ["a"])).to.equal("fails");
+  });
 });

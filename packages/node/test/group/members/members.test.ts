@@ -76,6 +76,7 @@ function over(
   raft: FakeRaft,
   formats: { inForce: number | null; met: number } = { inForce: 1, met: 1 },
   answered: ReadonlyMap<string, Answered> = new Map(),
+  { isAuto = false, reaches = true } = {},
 ): Members {
   return new Members({
     raft: raft as unknown as Raft<LogProposal>,
@@ -88,11 +89,11 @@ function over(
       member: () => null,
       answered: (name) => answered.get(name) ?? null,
       successorOf: () => null,
-      runsWithAuto: () => false,
+      runsWithAuto: () => isAuto,
       runsAt: () => null,
       logFormatOf: () => formats.met,
     },
-    reaches: () => true,
+    reaches: () => reaches,
     replaceAfterTicks: null,
     onReplacing: () => undefined,
     onConfiguration: () => undefined,
@@ -228,5 +229,56 @@ describe("the members of a group, as they are changed", () => {
     expect(add("n2", false)).to.equal("MEMBER_EXISTS");
     expect(add("n3", false)).to.equal("done");
     expect(add("n3", true)).to.equal("MEMBER_EXISTS");
+  });
+
+  const ADD_N3 = {
+    kind: "add",
+    name: "n3",
+    peer: "127.0.0.1:7503",
+    witness: false,
+    learnerOnly: true,
+  } as const;
+
+  it("a leader that stops reports an unknown outcome only for the change that is in its log (C1)", () => {
+    const toldAtStop = (isAppended: boolean): string[] => {
+      const members = over(new FakeRaft([entry("n1", N1), entry("n2", N2)]));
+      const told: string[] = [];
+      for (const name of ["active", "queued"]) {
+        members.change(ADD_N3, {
+          expiresAtMs: Infinity,
+          done: () => told.push(`${name} done`),
+          refused: ({ code }) => told.push(`${name} ${code}`),
+        });
+      }
+      if (isAppended) members.appended(logIndex(6), term(1));
+      members.abandon();
+      return told;
+    };
+    expect(toldAtStop(false)).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
+    expect(toldAtStop(true)).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
+  });
+
+  it("only the leader makes a change wait for an uncommitted one: a follower redirects it at once (R21)", () => {
+    const said = [true, false].map((isLeader) => {
+      const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
+      [raft.isLeader, raft.configurationIndex] = [isLeader, logIndex(6)];
+      return asked((requester) => over(raft).change(ADD_N3, requester));
+    });
+    expect(said).to.deep.equal(["nothing yet", "NOT_LEADER"]);
+  });
+
+  it("only the leader says whether a member is alive, and how far it lags", () => {
+    const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
+    expect(over(raft).list()[1]).to.include({ alive: true, lag: 0 });
+    raft.isLeader = false;
+    expect(over(raft).list()[1]).to.include({ alive: null, lag: null });
+  });
+
+  it("an empty server is told to ask for its replacement only if the leader lacks --auto (R30)", () => {
+    const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)], [N2]);
+    const why = (isAuto: boolean) =>
+      over(raft, undefined, undefined, { isAuto, reaches: false }).whyNotReplaced("n2", false);
+    expect(why(true)).to.equal(null);
+    expect(why(false)).to.contain("`raftkv member replace n2`");
   });
 });

@@ -15,6 +15,7 @@ import {
 } from "raft-ts";
 import type { AppendRequest, Configuration, Frame, LogWriter, Message } from "raft-ts";
 import { Outgoing } from "../../../dist/group/outgoing/outgoing.js";
+import { withSetClock } from "../../support/set-clock.js";
 
 const GROUP = groupId(1);
 const SELF = serverId("a");
@@ -368,6 +369,19 @@ describe("messages on their way out", () => {
       raft.commitIndex = logIndex(3);
       await until("the others leave", () => sent.length > 0);
       expect(shown()).to.deep.equal(["c: 1 3"]);
+    });
+
+    it("do not leave early if exactly their entries are committed", async () => {
+      const { both, raft, send, sent, shown } = withSpare();
+      await withSetClock(async (pass) => {
+        send(both(1, 3));
+        pass(6);
+        await new Promise<void>((checked) => {
+          Object.defineProperty(raft, "commitIndex", { get: () => (checked(), 2) });
+        });
+        expect(shown()).to.deep.equal(["b: 1"]);
+      });
+      await until("the others leave", () => sent.length > 0);
     });
 
     it("leave before whatever else it is told, heartbeats excepted", () => {

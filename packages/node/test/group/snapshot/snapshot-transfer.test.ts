@@ -14,6 +14,7 @@ import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../../dist/group/snapshot/receiver.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
+import { Transfer } from "../../../dist/group/snapshot/transfer.js";
 
 const LEADER = serverId("leader");
 const FOLLOWER = serverId("follower");
@@ -396,6 +397,39 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(readdirSync(link.directory)).to.deep.equal([]);
   });
 
+  it("is not reported, and leaves nothing on the disk, if it is given up while its last chunk is made durable", async () => {
+    let isStopped = false;
+    let chunks = 0;
+    const reader = await link.store.openSnapshot();
+    while ((await reader.chunk(chunks)) !== null) chunks += 1;
+    await reader.close();
+    link.onWay = ({ message }) => {
+      // The receiver sends the last acknowledgement just before it finishes the files.
+      if (message.kind === "ack" && message.next === chunks) {
+        isStopped = true;
+        void link.receiver.stop();
+      }
+      return message;
+    };
+    link.announce();
+    await link.passes("the last chunk is acknowledged", () => isStopped);
+    await link.receiver.stop();
+    expect([link.received, readdirSync(link.directory)]).to.deep.equal([[], []]);
+  });
+
+  it("is not asked for again while the core expects nothing of that leader (R23)", async () => {
+    const { expects } = link;
+    let fetches = 0;
+    link.onWay = ({ message }) => ((fetches += Number(message.kind === "fetch")), null);
+    link.announce();
+    link.expects = () => false;
+    await link.skip(2_000);
+    expect(fetches).to.equal(1);
+    link.expects = expects;
+    await link.skip(250);
+    expect(fetches).to.equal(2);
+  });
+
   it("S10: is not discarded for a newer one once it is being installed: that one waits, and comes through as well", async () => {
     link.announce();
     await link.passes("the snapshot is there", () => link.received.length > 0);
@@ -465,6 +499,30 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.passes("the follower asks again", () => (link.kinds().get("fetch") ?? 0) > 3);
     expect(link.sender.sentBytes).to.equal(sentBytes);
     expect(link.reports).to.deep.equal([]);
+  });
+});
+
+describe("a stream that is rewound while a chunk is read (S10)", () => {
+  it("goes on with the chunk that was asked for, and skips none", async () => {
+    const sent: number[] = [];
+    let isRewound = false;
+    const chunk = (number: number): Promise<Buffer | null> => {
+      if (number === 2 && !isRewound) {
+        isRewound = true;
+        transfer.resume(0, IDLE_MS);
+      }
+      return Promise.resolve(number < 4 ? VALUE : null);
+    };
+    const transfer: Transfer = new Transfer({
+      reader: { chunk },
+      bandwidth: { take: () => 0 },
+      askedMs: 0,
+      send: (body: SnapshotMessage) => body.kind === "chunk" && sent.push(body.number),
+      onSent: () => undefined,
+    } as never);
+    transfer.begin();
+    await until("the last chunk is sent", () => sent.includes(3));
+    expect(sent).to.deep.equal([0, 1, 0, 1, 2, 3]);
   });
 });
 

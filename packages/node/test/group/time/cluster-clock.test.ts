@@ -186,6 +186,27 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     expect([calendar.agreedMs(), calendar.nowMs()]).to.deep.equal([null, START_MS]);
   });
 
+  it("is the new leader's own if the cluster has never had one, since log time alone is no date", () => {
+    const machine = { calendar: { originMs: 0 }, logTimeMs: 60_000 };
+    const calendar = new LeaderCalendar({
+      machine: () => machine,
+      wallMs: () => START_MS,
+      monotonicMs: () => 0,
+    } as never);
+    calendar.began();
+    expect(calendar.nowMs()).to.equal(START_MS);
+  });
+
+  it("stays agreed through one round without answers, but not through two", () => {
+    const members = new Members("abc");
+    members.pass(500);
+    members.down.add("b").add("c");
+    members.pass(2_000);
+    expect([members.isAgreed, members.warnings]).to.deep.equal([true, []]);
+    members.pass(1_000);
+    expect(members.isAgreed).to.equal(false);
+  });
+
   describe("in a cluster of one", () => {
     it("follows a jump only once the clock has kept to it for five minutes", () => {
       const members = new Members("a");

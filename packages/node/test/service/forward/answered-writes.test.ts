@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import type { Command, CommandResult } from "@raftkv/fsm";
+import { AnsweredWrites } from "../../../dist/service/forward/answered-writes.js";
 import { WriteCall } from "../../../dist/service/forward/call.js";
 import { Forwarder } from "../../../dist/service/forward/forwarder.js";
 import type { ForwarderOptions } from "../../../dist/service/forward/forwarder.js";
@@ -61,5 +62,24 @@ describe("a write whose effect is looked up without a read (C10)", () => {
     cutOff.group.leader = null;
     cutOff.forwarder.tick(0);
     expect([...stopping.told, ...cutOff.told]).to.deep.equal(["compact", "compact"]);
+  });
+});
+
+describe("a read of local state (C10)", () => {
+  it("waits for the latest acknowledged write, even if an earlier one was acknowledged after it", () => {
+    const group = { hasData: true, leader: LEADER, appliedIndex: 8, willRead: () => undefined };
+    const answered = new AnsweredWrites(() => ({ group }) as never);
+    answered.note(9, 5);
+    answered.note(8, 4);
+    const told: string[] = [];
+    answered.whenApplied(
+      EXPIRES_AT_MS,
+      () => told.push("applied"),
+      () => told.push("late"),
+    );
+    expect([told, answered.revision]).to.deep.equal([[], 5]);
+    group.appliedIndex = 9;
+    answered.look();
+    expect(told).to.deep.equal(["applied"]);
   });
 });

@@ -38,6 +38,14 @@ describe("those who send more than their share (C5, C7)", () => {
     expect(sender.begun).to.equal(1_000);
   });
 
+  it("are not held up by somebody whose last request is long past", () => {
+    const throttle = new RequestThrottle();
+    throttle.otherClientActive(other, performance.now() - 101);
+    const sender = new Sender(throttle);
+    sender.resume();
+    expect(sender.begun).to.equal(1_000);
+  });
+
   it("do not wait for what a slice before has left unanswered", async () => {
     const throttle = new RequestThrottle();
     const slow = new Sender(throttle);

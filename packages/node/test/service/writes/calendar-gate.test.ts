@@ -41,8 +41,11 @@ describe("writes at a leader that does not know the time yet (F11)", () => {
     gate.tick(50);
     expect([admitted.splice(0), refused]).to.deep.equal([[PUT, renewal], ["OVERLOADED"]]);
     time.isSettled = true;
+    pass(APPEND);
+    expect(admitted, "no write overtakes those that wait for the next tick").to.deep.equal([]);
     gate.tick(60);
-    expect(admitted.splice(0)).to.deep.equal([{ ...APPEND, timestampMs: 7 }, PUT]);
+    const stamped = { ...APPEND, timestampMs: 7 };
+    expect(admitted.splice(0)).to.deep.equal([stamped, PUT, stamped]);
     const nested = (append: object): Command =>
       ({
         kind: "txn",
@@ -51,6 +54,6 @@ describe("writes at a leader that does not know the time yet (F11)", () => {
         else: [{ kind: "txn", compares: [], then: [], else: [append] }],
       }) as Command;
     pass(nested(APPEND));
-    expect(admitted, "in every branch").to.deep.equal([nested({ ...APPEND, timestampMs: 7 })]);
+    expect(admitted, "in every branch").to.deep.equal([nested(stamped)]);
   });
 });

@@ -26,13 +26,13 @@ describe("the gate of new log formats (F10)", () => {
     );
   });
 
-  function pass(name: string, command: Command): LogProposal {
+  function pass(name: string, command: Command, expiresAtMs = Infinity): LogProposal {
     const refused: LogProposal["refused"] = ({ code }) => seen.push(`${name} ${code}`);
     const proposal = {
       command,
       envelope: NO_SESSION,
       bytes: 1,
-      expiresAtMs: Infinity,
+      expiresAtMs,
       refused,
     } as LogProposal;
     names.set(proposal, name);
@@ -94,6 +94,16 @@ describe("the gate of new log formats (F10)", () => {
     expect(seen).to.deep.equal([]);
     gate.tick(performance.now() + HOUR_MS);
     expect(seen).to.deep.equal(["new NOT_UPGRADED"]);
+  });
+
+  it("refuses a write at its own deadline if the raise has not come by then", () => {
+    const deadlineMs = performance.now() + HOUR_MS;
+    pass("first", NEW, deadlineMs + 1);
+    pass("second", NEW, deadlineMs);
+    gate.tick(deadlineMs - 1);
+    expect(seen).to.deep.equal([]);
+    gate.tick(deadlineMs);
+    expect(seen).to.deep.equal(["second UNAVAILABLE"]);
   });
 
   it("leaves it to admission to name the leader", () => {

@@ -1,0 +1,50 @@
+import { rmSync } from "node:fs";
+import { temporaryDirectory, until } from "@raftkv/kit";
+import { freePorts, parseNodeOptions } from "@raftkv/node";
+import { expect } from "chai";
+import { pino } from "pino";
+import { openRecord } from "../../dist/data-dir/identity.js";
+import { Formation } from "../../dist/peer/formation.js";
+import { PeerTransport } from "../../dist/peer/transport.js";
+import { WaitingNode } from "../support/waiting-node.js";
+
+describe("a member that answers this node's calls, but does not call back", () => {
+  it("is linked one way, which tells it from a member that is down", async () => {
+    const [own, port = 0] = await freePorts(2);
+    const other = await WaitingNode.listen("n2", port);
+    const dataDir = temporaryDirectory();
+    const listenPeer = `127.0.0.1:${own}`;
+    const initialCluster = `n1=${listenPeer},n2=${other.peer}`;
+    const options = parseNodeOptions(
+      { name: "n1", dataDir, init: true, listenClient: "127.0.0.1:7401", listenPeer, initialCluster },
+      {},
+    );
+    const ignored = (): void => undefined;
+    const formation = new Formation(options, openRecord(options, false), {
+      logFormat: 1,
+      onMembers: ignored,
+      onFormed: ignored,
+    } as never);
+    const { members } = formation.identity();
+    Object.assign(other.identity, { members: [members[0], ...other.identity.members] });
+    const transport = new PeerTransport({
+      options,
+      formation,
+      logger: pino({ enabled: false }),
+      status: () => null,
+      recovered: { currentTerm: 0, lastIndex: 0 },
+      forwarding: () => new Proxy({}, { get: () => ignored }),
+      onUnreachable: ignored,
+    } as never);
+    try {
+      expect(transport.linkTo("n2")).to.equal("none");
+      transport.connect();
+      await until("n2 has answered", () => transport.logFormatOf(other.identity.serverId as never) !== null);
+      expect(transport.linkTo("n2")).to.equal("one");
+    } finally {
+      await transport.close();
+      other.close();
+      rmSync(dataDir, { recursive: true });
+    }
+  });
+});

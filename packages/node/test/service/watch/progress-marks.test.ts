@@ -1,0 +1,16 @@
+import { expect } from "chai";
+import { ProgressMarks } from "../../../dist/service/watch/progress-marks.js";
+
+describe("progress marks (F6)", () => {
+  it("go to at most 500 watches in a tick, and to the others in the next ticks (C5)", () => {
+    const marks = new ProgressMarks(100);
+    let sent = 0;
+    for (let at = 0; at < 1_001; at += 1)
+      marks.add(
+        { wantsProgress: true, takeHasSent: () => false, sendProgress: () => (sent += 1) } as never,
+        0,
+      );
+    const sentBy = [99, 100, 101, 102, 103].map((nowMs) => (marks.tick(nowMs, () => 7), sent));
+    expect(sentBy).to.deep.equal([0, 500, 1_000, 1_001, 1_001]);
+  });
+});
