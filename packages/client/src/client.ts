@@ -293,7 +293,7 @@ export class Client extends KeyValueClient {
     return undo(this.#past, revision, options) as Promise<UndoResult<Uint8Array>>;
   }
 
-  /** Brings back the keys that clients have deleted, and that are still deleted. Works and fails like `undo`. To repeat it safely, give `until`. */
+  /** Reverts each key's last deletion by a client. Works and fails like `undo`. To repeat it safely, give `until`. */
   undelete<K extends Bytes>(
     keys: K | Range<K>,
     options: UndeleteOptions = NO_OPTIONS,

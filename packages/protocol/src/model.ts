@@ -253,7 +253,7 @@ export interface Moment {
 /** Selects the changes in a range that an undo reverts. */
 export interface UndoQuery {
   readonly range: KeyRange;
-  /** The revision to revert. With 0, the other fields select deletions that are their keys' last changes. */
+  /** The revision to revert. With 0, the other fields select deletions, of which each key's last one counts. */
   readonly revision: number;
   readonly fromRevision: number;
   /** The newest revision to revert, or 0 for the current one. */

@@ -3,7 +3,7 @@ import type { Client } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Output } from "../base/context.js";
 import { usageError } from "../base/errors.js";
-import { parsePastMoment, shownMoment } from "../input/moment.js";
+import { parseLastMoment, shownMoment } from "../input/moment.js";
 import { wholeNumber } from "../input/numbers.js";
 import { textOption } from "../input/shared-options.js";
 
@@ -25,7 +25,7 @@ export function readPointOptions<T>(parser: Argv<T>, verb = "read at", otherwise
 export function readPointOf({ at, revision }: ReadPointArguments): ReadPoint {
   if (at === undefined) return revision === undefined ? 0 : wholeNumber("--revision", revision, 1);
   if (revision !== undefined) throw usageError("--at and --revision cannot be used together");
-  return parsePastMoment("--at", at);
+  return parseLastMoment("--at", at);
 }
 
 /** Returns the revision, and says on standard error which moment a time was taken for. */

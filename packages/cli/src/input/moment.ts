@@ -33,6 +33,12 @@ export function parsePastMoment(option: string, escaped: string, nowMs = Date.no
   throw usageError(`${option} means ${shownMoment(moment)}, but it is only ${shownMoment(new Date(nowMs))}`);
 }
 
+/** Like `parsePastMoment`, for an upper bound. A whole second includes its changes, as the history prints them. */
+export function parseLastMoment(option: string, escaped: string): Date {
+  const isWholeSecond = /\d:\d\d:\d\d(?![.,])/.test(escaped);
+  return new Date(parsePastMoment(option, escaped).getTime() + (isWholeSecond ? 999 : 0));
+}
+
 /** Returns whether the text is only a time of day, and one that has not come yet today. */
 export function meansYesterday(escaped: string, nowMs = Date.now()): boolean {
   return momentOf(`today ${unescapeText(escaped).trim()}`, nowMs) > nowMs + AHEAD_MS_MAX;

@@ -59,6 +59,20 @@ describe("the commands for a bad day", () => {
     expect(await must("kv range c/ --prefix")).to.equal("c/0\told\nc/1\tnew\nc/2\told\n");
   });
 
+  it("fail even with --partial if no key can be reverted, and name the revision that was typed", async () => {
+    const { revision } = await shop.put("lone", "1");
+    await shop.put("lone", "2");
+    const partial = await run(["kv", "undo", `${revision}`, "--partial"]);
+    expect([partial.code, partial.err.includes("the others")], partial.err).to.deep.equal([5, false]);
+    expect((await run(["kv", "undo", "999999"])).err).to.contain("revision 999999 ");
+  });
+
+  it("read the change whose time was copied from the history", async () => {
+    await shop.put("copied", "new");
+    const [time = ""] = /\d{4}-\S+ \S+ \S+/.exec(await must("kv history copied")) ?? [];
+    expect((await run(["kv", "get", "copied", "--at", time])).out.toString()).to.equal("new");
+  });
+
   it("print, after a large deletion, a command that brings the keys back to the same cluster", async () => {
     for (const flags of [[], ["--in-steps"]]) {
       await fill("large/", 12);

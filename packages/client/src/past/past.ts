@@ -197,7 +197,8 @@ function tooEarly({ nextMs, revision }: Moment): RaftKvError {
     nextMs === null
       ? "no change in the history has a time yet: name a revision"
       : `the history's times begin at ${new Date(nextMs).toISOString()}: name that time or a later one`;
-  return new RaftKvError("COMPACTED", `${begins}, or take older data from a backup`, { floor: revision + 1 });
+  const older = revision > FIRST_REVISION ? ", or take older data from a backup" : "";
+  return new RaftKvError("COMPACTED", begins + older, { floor: revision + 1 });
 }
 
 function wholeRange({ namespace }: PastContext, keys: Bytes | Range): ReturnType<typeof toKeyRange> {

@@ -179,6 +179,22 @@ describe("the past of a cluster", () => {
     expect(entries.flatMap(({ keys }) => keys)).to.deep.equal(["k2", "k0"]);
   });
 
+  it("lists a deleted key that has been written since, also if it was then deleted by somebody else", async () => {
+    await fill(3);
+    const since = await between();
+    await client.delete(ALL);
+    await client.put("k0", "placeholder");
+    await client.put("k0", "changed placeholder");
+    await client.put("k1", "junk");
+    const other = await real.cluster.connect({ clientName: "other" });
+    await other.delete(`${tests}/k1`);
+    const { keys, skipped } = await client.undelete(ALL, { since, by: "raftkv-client", partial: true });
+    expect([keys, skipped.map(({ key, reason }) => `${key} ${reason}`)]).to.deep.equal([
+      ["k2"],
+      ["k0 changed", "k1 changed"],
+    ]);
+  });
+
   it("refuses arguments that would revert more than was meant", async () => {
     await failure(client.undelete(ALL), "INVALID_ARGUMENT");
     await failure(client.undelete(ALL, { since: "2h" as never }), "INVALID_ARGUMENT");

@@ -17,6 +17,7 @@ import { judge } from "./undo.js";
 
 /** A page of an undo's check ends at this many changes, or at this size of their keys and values. */
 const CHECKED_CHANGES_MAX = 2_000;
+const VISITED_CHANGES_MAX = 20_000;
 const CHECKED_KEY_BYTES_MAX = 512 * 1024;
 const CHECKED_VALUE_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -86,8 +87,8 @@ export class PastReads {
       const revision = query.toRevision === 0 ? past.revision : query.toRevision;
       // The floor must be below the oldest change to revert, because the version before that change is needed.
       const oldest = query.revision === 0 ? query.fromRevision : query.revision;
-      if (oldest !== 0) past.demand(oldest - 1);
       past.demand(query.revision === 0 ? revision : query.revision);
+      if (oldest !== 0) past.demand(oldest - 1);
       const page = query.revision === 0 ? await this.#deletions(past, query, revision, viewer) : null;
       const changes: CheckedChange[] = [];
       let [keyBytes, valueBytes] = [0, 0];
@@ -108,7 +109,7 @@ export class PastReads {
     });
   }
 
-  /** Lists one page of the clients' deletions that are their keys' last changes. */
+  /** Lists one page of keys, each with its last deletion that the query selects. The key may have changed since. */
   async #deletions(
     past: Past,
     { by, fromRevision, range }: UndoQuery,
@@ -117,19 +118,32 @@ export class PastReads {
   ): ReturnType<Past["latestIn"]> {
     const page = await latestIn(past, range, fromRevision);
     const versions: Version[] = [];
-    const isSelected = new Map<number, boolean>();
-    for (const last of page.versions) {
-      const { modRevision: revision } = last;
-      if (last.version !== 0 || revision <= past.floor || revision < fromRevision || revision > toRevision)
-        continue;
-      if (!isSelected.has(revision)) {
-        isSelected.set(revision, isBy(this.#meaning(past, last, viewer).author, by));
+    const byRevision = new Map<number, boolean>();
+    const isSelected = (deletion: Version): boolean => {
+      const known =
+        byRevision.get(deletion.modRevision) ?? isBy(this.#meaning(past, deletion, viewer).author, by);
+      byRevision.set(deletion.modRevision, known);
+      return known;
+    };
+    let visited = 0;
+    for (const latest of page.versions) {
+      // Stopping here keeps the next page from reading the same stamps again.
+      if (versions.length >= CHECKED_CHANGES_MAX || visited >= VISITED_CHANGES_MAX)
+        return { versions, next: past.keyOf(latest) };
+      let change = past.back(latest, toRevision);
+      while (
+        change !== null &&
+        change.modRevision >= fromRevision &&
+        !(change.version === 0 && isSelected(change))
+      ) {
+        // No deletion lies between a key's creation and its later versions.
+        const before = (change.version === 0 ? change.modRevision : change.createRevision) - 1;
+        change = before < fromRevision ? null : past.back(change, before);
+        visited += 1;
         await past.pause();
       }
-      if (isSelected.get(revision) !== true) continue;
-      // Stopping here keeps the next page from reading the same stamps again.
-      if (versions.length >= CHECKED_CHANGES_MAX) return { versions, next: past.keyOf(last) };
-      versions.push(last);
+      if (change !== null && change.modRevision >= fromRevision) versions.push(change);
+      await past.pause();
     }
     return { versions, next: page.next };
   }
@@ -139,13 +153,16 @@ export class PastReads {
   }
 }
 
-/** `by` may also be one word of the client's name, such as "ann" in "raftkv-cli ann@laptop". */
+/**
+ * Without a login, `by` may also be the person in the command's name: "ann" or "ann@laptop" in "raftkv-cli ann@laptop".
+ * With a login that would mislead, because everybody is root in a container.
+ */
 function isBy(author: Author | null, by: string | null): boolean {
   if (author === null || author.kind === "hidden") return by === null;
   if (author.kind !== "client") return false;
   const { address, client, user } = author;
+  const person = user === null ? /^raftkv-cli (([^@]*)@.*)$/.exec(client ?? "") : null;
   return (
-    by === null ||
-    [user, address, client, ...(client?.split(" ") ?? []), ...(client?.split(/[ @]/) ?? [])].includes(by)
+    by === null || [user, address, client, `${client}, ${address}`, person?.[1], person?.[2]].includes(by)
   );
 }

@@ -139,7 +139,9 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   if (more) tell(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
   else if (!isComplete) tell(lost);
   if (entries.some(({ deletes }) => deletes > 0))
-    tell(`to revert a revision: ${suggested(context, argv, ["kv", "undo", "REVISION"])}`);
+    tell(
+      `to revert a revision: ${suggested(context, argv, ["kv", "undo", "REVISION"])}; \`kv undelete\` reverts many deletions at once`,
+    );
   return EXIT.done;
 }
 

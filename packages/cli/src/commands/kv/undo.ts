@@ -10,7 +10,7 @@ import { shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { meansYesterday, parsePastMoment, shownMoment } from "../../input/moment.js";
+import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
@@ -32,6 +32,8 @@ interface UndeleteArguments extends RevertArguments, KeyArguments {
 }
 
 type Result = UndoResult<Uint8Array>;
+/** `checked` is the number of keys that were selected. */
+type Outcome = Result & { readonly checked: number };
 type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
 
 const STEP_TIMEOUT = "the time limit for each step";
@@ -55,8 +57,8 @@ async function run(
   argv: RevertArguments,
   revert: Revert,
   again: string | null = null,
-): Promise<Result> {
-  let done = 0;
+): Promise<Outcome> {
+  let [checked, done] = [0, 0];
   const tell = throttled((line) => void context.err.write(`${line}\n`));
   const progress = new Progress(context.err, {
     shownFrom: PROGRESS_FROM_KEYS,
@@ -64,28 +66,35 @@ async function run(
     line: (percent) => `reverted ${counted(done, "key")}, ${percent}%`,
   });
   const onProgress: UndoOptions["onProgress"] = (now) => {
-    if (again !== null && done === 0 && now.total !== null && now.done < now.total)
-      context.err.write(`if this is interrupted, continue with: ${again}\n`);
-    ({ done } = now);
+    if (done === 0 && now.total !== null && now.done < now.total)
+      context.err.write(
+        `if this is interrupted, continue with${again === null ? " the same command" : `: ${again}`}\n`,
+      );
+    ({ checked, done } = now);
     if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
     else progress.at(done, now.total);
   };
   try {
-    return await withClient(context, argv, (client) =>
+    const outcome = await withClient(context, argv, (client) =>
       revert(client, { partial: argv.partial, dryRun: argv.dryRun, onProgress }).catch((error: unknown) => {
         const { code, result } = error as { code?: unknown; result: Result };
         if (code === "UNDO_CONFLICT") return result;
         throw error;
       }),
     );
+    return { ...outcome, checked };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
-    if (!isBegun && (error.code !== "COMPACTED" || error.message.includes("backup"))) throw error;
+    if (!isBegun && (error.code !== "COMPACTED" || !error.message.startsWith("revision"))) throw error;
     const advice = isBegun
       ? `some keys may be reverted already, and ${again === null ? "the same command" : `\`${again}\``} reverts the rest`
       : "export the keys from a restored backup, and use `import --if-absent`";
-    throw new CliError(error.code, error.exitCode, `${error.message}; ${advice}`);
+    const message = error.message.replace(
+      /^revision \d+ is compacted/,
+      "the state before the change is compacted",
+    );
+    throw new CliError(error.code, error.exitCode, `${message}; ${advice}`);
   } finally {
     progress.end();
   }
@@ -95,13 +104,14 @@ async function run(
 async function report(
   context: Context,
   argv: RevertArguments,
-  result: Result,
+  result: Outcome,
   nothing: string,
 ): Promise<ExitCode> {
-  const { keys, restored, revisions, skipped, unchanged } = result;
+  const { checked, keys, restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
-  const isConflict = skipped.length > 0 && !argv.partial;
+  const hasOthers = checked > skipped.length + unchanged;
+  const isConflict = skipped.length > 0 && (!argv.partial || restored + unchanged === 0);
   if (argv.json) {
     const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
     sayJson(context, { restored, unchanged, revisions, skipped: listed });
@@ -117,12 +127,13 @@ async function report(
       unchanged > 0 && `${unchanged} needed no change`,
       skipped.length > 0 && `${skipped.length} skipped`,
       revisions.length === 1 && `revision ${revisions[0]}`,
+      revisions.length > 1 && `revisions ${revisions.join(" ")}`,
     ];
     if (!isConflict || restored > 0) say(context, parts.filter(Boolean).join(", "));
   }
   if (!isConflict) return EXIT.done;
   const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
-  const message = `${counted(skipped.length, "key")} cannot be reverted, so ${outcome}: --partial reverts the others`;
+  const message = `${counted(skipped.length, "key")} cannot be reverted, so ${outcome}${hasOthers ? ": --partial reverts the others" : ""}`;
   throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
 }
 
@@ -132,7 +143,7 @@ async function undo(
 ): Promise<ExitCode> {
   const revision = wholeNumber("REVISION", argv.revision, 1);
   const result = await run(context, argv, (client, options) => client.undo(revision, options));
-  return report(context, argv, result, `revision ${revision} changed no key that this user may read`);
+  return report(context, argv, result, `revision ${revision} changed no key, or none that you may read`);
 }
 
 async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {
@@ -146,15 +157,13 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   for (const name of ["since", "until"] as const) {
     const text = argv[name];
     if (text === undefined) continue;
-    const moment = parsePastMoment(`--${name}`, text);
+    const moment = name === "since" ? parsePastMoment("--since", text) : parseLastMoment("--until", text);
     // A time that was meant in another zone could otherwise bring back a whole day's deletions.
     if (meansYesterday(text))
       throw usageError(
         `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
       );
     context.err.write(`${name} ${shownMoment(moment)}\n`);
-    // The history prints whole seconds, and a time copied from there must include its own change.
-    if (name === "until" && moment.getMilliseconds() === 0) moment.setMilliseconds(999);
     selection[name] = moment;
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
@@ -164,10 +173,12 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     since === undefined ? null : undeleteLine(context, argv, { ...selection, since, until }, mode);
   const revert: Revert = (client, options) => client.undelete<Uint8Array>(keys, { ...options, ...selection });
   const result = await run(context, argv, revert, again);
-  const hint = isOneKey
-    ? "--prefix selects the keys that start with KEY"
-    : "`kv history --deleted` lists all deletions";
-  return report(context, argv, result, `no such deletion by a client is in the history; ${hint}`);
+  const hints = [
+    "found no such deletion by a client",
+    ...(isOneKey && argv.key.endsWith("/") ? ["--prefix selects the keys that start with KEY"] : []),
+    "`kv history` shows what has expired, the authors that you may see, and whether older changes are compacted",
+  ];
+  return report(context, argv, result, hints.join("; "));
 }
 
 function revertOptions<T>(parser: Argv<T>) {

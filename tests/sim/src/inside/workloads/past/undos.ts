@@ -59,13 +59,17 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
       lacksChanges(place) || place.revision < floor;
     return {
       select(key, state) {
-        const stamped = ledger.stamps.lastChange(key, state.revision);
-        if (stamped === undefined || !contains(range, key) || state.keys.get(key) !== null) return [0];
-        const { revision } = stamped.step;
-        if (revision <= state.floor || !isBy(seenBy(viewerOf(actor), stamped.author), filter.by)) return [0];
-        const may = revision > Math.min(...afters) && revision <= Math.max(...upTos);
-        const must = revision > Math.max(...afters) && revision <= Math.min(...upTos);
-        return must ? [revision] : may ? [revision, 0] : [0];
+        const found: number[] = [];
+        const before = (revision: number) => ledger.stamps.lastChange(key, revision - 1);
+        for (let one = before(state.revision + 1); one !== undefined; one = before(one.step.revision)) {
+          const { keys: left, revision } = one.step;
+          if (!contains(range, key) || revision <= state.floor) break;
+          if (left.get(key) !== null || !isBy(seenBy(viewerOf(actor), one.author), filter.by)) continue;
+          if (revision > Math.min(...afters) && revision <= Math.max(...upTos)) found.push(revision);
+          if (revision > Math.max(...afters, ledger.last.floor) && revision <= Math.min(...upTos))
+            return found;
+        }
+        return [...found, 0];
       },
       mayFailWith: {
         // The pages after the first are read at the first page's revision.
@@ -87,12 +91,9 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
 
 function isBy(author: Author | null, by: string | undefined): boolean {
   if (author === null || author.kind === "hidden") return by === undefined;
-  const names = [
-    author.user,
-    author.address,
-    ...(author.client?.match(/\S+/g) ?? []),
-    ...(author.client?.match(/[^ @]+/g) ?? []),
-  ];
+  const person =
+    author.user === null && author.client?.startsWith("raftkv-cli ") === true ? author.client.slice(11) : "";
+  const names = [author.user, author.address, author.client, person, person.split("@")[0]];
   return author.kind === "client" && (by === undefined || names.includes(by));
 }
 
