@@ -95,7 +95,7 @@ describe("a test run", () => {
   it("ends a test that blocks the event loop, with the process that it waits for, and names it", async () => {
     const pidFile = join(folder, "pid");
     const source = `import { spawnSync } from "node:child_process";
-      it("waits for ever", () => { spawnSync("sh", ["-c", 'echo $$ > "$0"; exec sleep 600', ${JSON.stringify(pidFile)}]); });`;
+      it("waits for ever", function () { this.timeout(0); spawnSync("sh", ["-c", 'echo $$ > "$0"; exec sleep 600', ${JSON.stringify(pidFile)}]); });`;
     // On a busy machine mocha may take longer than the limit to start, so the limit doubles on each try.
     let failed = [];
     for (let silenceMs = 2_000; !existsSync(pidFile) && silenceMs < 60_000; silenceMs *= 2)

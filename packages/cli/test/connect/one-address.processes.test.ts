@@ -158,6 +158,12 @@ describe("the commands through one address of a follower, when no advertised add
     const exported = await must("export k");
     await must("kv del k");
     await must(`import < ${exported}`);
+    await must("kv del k");
+    await must("kv undelete k", /reverted 1 key/);
+    const [revision] = /\d+/.exec(await must("kv put k 3")) ?? [];
+    await must(`kv undo ${revision}`, /reverted 1 key/);
+    await must("kv history k", /REVISION/);
+    await must("kv usage");
     await must("admin compact 2");
 
     await must(`leader transfer --to ${other}`);

@@ -79,8 +79,11 @@ export class PastReads {
     });
   }
 
-  /** Tells what an undo would do now. Keys that the viewer may not read are left out, also as `next` (A10). */
-  checkUndo(query: UndoQuery, viewer: Viewer): Promise<UndoPage> {
+  /**
+   * Tells what an undo would do now. Keys that the viewer may not read are left out, also as `next` (A10).
+   * @param isWanted ends the search for deletions early. The page is then incomplete, and the caller must drop it.
+   */
+  checkUndo(query: UndoQuery, viewer: Viewer, isWanted: () => boolean = () => true): Promise<UndoPage> {
     const state = this.#state;
     const rights = state.users.rightsOf(viewer.user);
     return this.#store.readPast(async (past) => {
@@ -89,7 +92,8 @@ export class PastReads {
       const oldest = query.revision === 0 ? query.fromRevision : query.revision;
       past.demand(query.revision === 0 ? revision : query.revision);
       if (oldest !== 0) past.demand(oldest - 1);
-      const page = query.revision === 0 ? await this.#deletions(past, query, revision, viewer) : null;
+      const page =
+        query.revision === 0 ? await this.#deletions(past, query, revision, viewer, isWanted) : null;
       const changes: CheckedChange[] = [];
       let [keyBytes, valueBytes] = [0, 0];
       for await (const change of page?.versions ?? past.changesOf(query.revision, query.range)) {
@@ -115,6 +119,7 @@ export class PastReads {
     { by, fromRevision, range }: UndoQuery,
     toRevision: number,
     viewer: Viewer,
+    isWanted: () => boolean,
   ): ReturnType<Past["latestIn"]> {
     const page = await latestIn(past, range, fromRevision);
     const versions: Version[] = [];
@@ -122,7 +127,7 @@ export class PastReads {
     const isSelected = (deletion: Version): boolean => {
       const known =
         byRevision.get(deletion.modRevision) ?? isBy(this.#meaning(past, deletion, viewer).author, by);
-      byRevision.set(deletion.modRevision, known);
+      if (byRevision.size < VISITED_CHANGES_MAX) byRevision.set(deletion.modRevision, known);
       return known;
     };
     let visited = 0;
@@ -140,6 +145,7 @@ export class PastReads {
         const before = (change.version === 0 ? change.modRevision : change.createRevision) - 1;
         change = before < fromRevision ? null : past.back(change, before);
         visited += 1;
+        if (!isWanted()) return { versions, next: past.keyOf(latest) };
         await past.pause();
       }
       if (change !== null && change.modRevision >= fromRevision) versions.push(change);

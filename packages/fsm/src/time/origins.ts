@@ -71,6 +71,8 @@ export class Origins {
   #mergeClosest(): void {
     const eras = this.#eras;
     const steps = eras.slice(1).map((era, at) => Math.abs(era.originMs - (eras[at] as Era).originMs));
-    eras.splice(1 + steps.indexOf(Math.min(...steps)), 1);
+    const kept = steps.indexOf(Math.min(...steps));
+    const [removed] = eras.splice(kept + 1, 1);
+    (eras[kept] as Era).isApproximate ||= (removed as Era).isApproximate;
   }
 }

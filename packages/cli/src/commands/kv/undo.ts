@@ -68,7 +68,7 @@ async function run(
   const onProgress: UndoOptions["onProgress"] = (now) => {
     if (done === 0 && now.total !== null && now.done < now.total)
       context.err.write(
-        `if this is interrupted, continue with${again === null ? " the same command" : `: ${again}`}\n`,
+        `if this is interrupted, continue with${again === null ? " the same command and --partial" : `: ${again}`}\n`,
       );
     ({ checked, done } = now);
     if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
@@ -88,7 +88,7 @@ async function run(
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
     if (!isBegun && (error.code !== "COMPACTED" || !error.message.startsWith("revision"))) throw error;
     const advice = isBegun
-      ? `some keys may be reverted already, and ${again === null ? "the same command" : `\`${again}\``} reverts the rest`
+      ? `some keys may be reverted already, and ${again === null ? "the same command with --partial" : `\`${again}\``} reverts the rest`
       : "export the keys from a restored backup, and use `import --if-absent`";
     const message = error.message.replace(
       /^revision \d+ is compacted/,
@@ -168,9 +168,9 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
   const { since, until = new Date() } = selection;
-  const mode = argv.partial ? ["--partial"] : [];
+  // A restored key may change before the command is continued, and must not hold up the rest.
   const again =
-    since === undefined ? null : undeleteLine(context, argv, { ...selection, since, until }, mode);
+    since === undefined ? null : undeleteLine(context, argv, { ...selection, since, until }, ["--partial"]);
   const revert: Revert = (client, options) => client.undelete<Uint8Array>(keys, { ...options, ...selection });
   const result = await run(context, argv, revert, again);
   const hints = [

@@ -13,6 +13,7 @@ export async function pastReply(
   request: PastRequest,
   { group, machine }: ServingData,
   login: Login | undefined,
+  isWanted: () => boolean,
 ): Promise<WireReply | RequestRefusal> {
   const { past, users } = machine;
   const { requestId } = request;
@@ -25,6 +26,6 @@ export async function pastReply(
         ? revisionAtReply(requestId, await past.momentOf(request.timeMs, viewer))
         : NO_TIMES;
     case Op.undoCheck:
-      return undoCheckReply(requestId, await past.checkUndo(request.query, viewer));
+      return undoCheckReply(requestId, await past.checkUndo(request.query, viewer, isWanted));
   }
 }

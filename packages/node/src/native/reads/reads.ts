@@ -135,7 +135,9 @@ export class Reads {
       case Op.history:
       case Op.revisionAt:
       case Op.undoCheck:
-        return pastReply(request, data, requester.login);
+        return pastReply(request, data, requester.login, () => context.isWanted()).then((reply) =>
+          context.isWanted() ? reply : TOO_LATE,
+        );
       case Op.usage:
         return this.#usage(request, data, context);
       case Op.authQuery: {
