@@ -12,6 +12,9 @@ import type { Actor, Scene } from "./scene.js";
 
 const AUTHORS = ["ann", "bob", "shop", "laptop", "bob@laptop", "etcd", "root", "nobody", "10.0.0.1"];
 
+/** An earlier undo of these actors may still take effect. */
+const unanswered = new WeakSet<Actor>();
+
 /** What a call means, judged after its answer. */
 interface Meaning {
   /** Returns each revision whose change of the key the call may select in this state. 0 means none. */
@@ -107,6 +110,7 @@ async function revert(
   const { claims, examiner, ledger } = scene;
   const mode = { partial: actor.random.chance(0.5), dryRun: actor.random.chance(0.25) };
   const [from, claim] = [examiner.known, claims.sending(actor)];
+  const before = ledger.last.revision;
   const progress: UndoProgress[] = [];
   let isConflict = false;
   const answer = await examiner.ask("write", () =>
@@ -116,7 +120,7 @@ async function revert(
       throw error;
     }),
   );
-  if (answer === undefined) return;
+  if (answer === undefined) return void unanswered.add(actor);
   const meaning = mean(from);
   const demand = (holds: boolean, problem: string): void => {
     if (!holds)
@@ -130,6 +134,10 @@ async function revert(
   const { restored, revisions, skipped, unchanged } = answer;
   const mustStop = skipped.length > 0 && !mode.partial && !mode.dryRun;
   demand(isConflict === mustStop, "is wrong about a conflict");
+
+  for (const { author, step } of unanswered.has(actor) ? [] : ledger.stamps.byRevision.values())
+    if (step.revision > before && step.command?.kind === "undo" && author?.client === actor.name)
+      demand(revisions.includes(step.revision), `writes revision ${step.revision} without saying so`);
 
   const keys = answer.keys.map(textOf);
   const options = new Map(KEYS.map((key) => [key, optionsOf(scene, key, from, meaning)]));
