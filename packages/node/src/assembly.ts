@@ -19,7 +19,7 @@ import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
 
-/** What the parts ask and tell the node. */
+/** The parts reach the node only through these calls. */
 interface Life {
   readonly serving: () => Serving | null;
   /** Is null also while the node must not serve. */

@@ -195,7 +195,7 @@ export interface Permission {
   readonly range: KeyRange;
 }
 
-/** Who made a change. */
+/** The author is the origin of a change. */
 export interface Author {
   /**
    * A client made it, or the cluster did, because a key or lease expired or a stream was trimmed. It is "hidden" if
@@ -219,7 +219,7 @@ export interface HistoryQuery {
   readonly isDeleted: boolean;
 }
 
-/** What one revision did to the keys of a range. */
+/** An entry holds one revision's changes to the keys of a range. */
 export interface RevisionSummary {
   readonly revision: number;
   /** It is null, like the author, for a change from before log format 8. */
@@ -268,7 +268,7 @@ export interface KeyChange {
   readonly revision: number;
 }
 
-/** What an undo does with a key (F14, F15). It skips the key unless this is "restore" or "done". */
+/** An undo skips a key (F14, F15) unless its verdict is "restore" or "done". */
 export type UndoVerdict =
   | "restore"
   | "done"

@@ -39,7 +39,7 @@ const DEFAULT_LIMIT = 100;
 const FIRST_REVISION = 1;
 const ALL_KEYS: KeyRange = { start: new Uint8Array(), end: null };
 
-/** What one revision did to the keys that were asked for. */
+/** An entry holds one revision's changes to the requested keys. */
 export interface HistoryEntry<K extends Bytes = Bytes> {
   readonly revision: number;
   /** It is null, like the author, for a change from before every member ran 0.4.0. */

@@ -27,7 +27,7 @@ function ownNumberOf(kind: Command["kind"]): number {
   return kind === "streamUpkeep" ? STREAM_UPKEEP : 0;
 }
 
-/** Who reads the history. */
+/** The viewer is the user who reads the history. */
 export interface Viewer {
   /** The user's number, or 0. */
   readonly user: number;

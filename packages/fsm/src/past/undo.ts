@@ -20,7 +20,7 @@ export interface Judged {
   readonly verdict: UndoVerdict;
   /** The size of the values that were read. */
   readonly bytes: number;
-  /** What to write if the verdict is "restore". It is null for a key that the revision created. */
+  /** The undo writes this if the verdict is "restore". It is null for a key that the revision created. */
   readonly wanted: { readonly value: Uint8Array; readonly lease: number } | null;
 }
 

@@ -9,7 +9,7 @@ const OWN_KINDS: Partial<Record<Command["kind"], string>> = {
   streamUpkeep: "streamUpkeep",
 };
 
-/** What the history shows of one revision. */
+/** The history shows these fields for each revision. */
 export interface Shown {
   readonly revision: number;
   readonly puts: number;

@@ -20,7 +20,7 @@ export interface ClientLoad {
 }
 
 export interface ClientLoads {
-  /** Those with the most requests come first. */
+  /** The clients with the most requests come first. */
   readonly clients: readonly ClientLoad[];
   /** The members that are down, or that run a version before 0.4.0. */
   readonly missing: readonly string[];
