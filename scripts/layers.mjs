@@ -8,6 +8,7 @@ const LAYERS = {
     "native http",
     "service metrics",
     "auth peer offline",
+    "backup",
     "group",
     "net data-dir",
     "log-lines",

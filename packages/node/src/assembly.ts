@@ -1,6 +1,7 @@
 import { LOG_FORMAT } from "@raftkv/fsm";
 import type { LogWriter } from "raft-ts";
 import { Authority } from "./auth/authority.js";
+import { NodeBackup } from "./backup/node-backup.js";
 import type { Timings } from "./base/timings.js";
 import { DiskSpace } from "./data-dir/disk-space.js";
 import { openRecord } from "./data-dir/identity.js";
@@ -52,6 +53,7 @@ export function assemble(
     whyNotReplaced: (...asked) => serving()?.group.members.whyNotReplaced(...asked) ?? null,
     onRemoved,
   });
+  const backup = new NodeBackup({ options, logger, formation, onFailed });
   const transport: PeerTransport = new PeerTransport({
     options,
     formation,
@@ -103,10 +105,11 @@ export function assemble(
     proposed: () => frontend.admission.proposed,
     rangesWaiting: () => frontend.readPath.waiting,
     tickMs: options.tickMs,
+    backup,
     nameOf: (id) => formation.member(id)?.name ?? id,
     failure,
   });
-  const source = { options, formation, space: () => space, serving, failure };
+  const source = { options, formation, space: () => space, serving, failure, backup };
   const whyNot = (): string => whyNotServing(source, authority);
   const authority: Authority = new Authority({
     options,
@@ -140,5 +143,5 @@ export function assemble(
     }),
     onFailed,
   });
-  return { formation, transport, space, metrics, authority, frontend, source, whyNot };
+  return { backup, formation, transport, space, metrics, authority, frontend, source, whyNot };
 }

@@ -4,3 +4,5 @@ export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
 export { loadBetween } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
+export { keyFileOf } from "./settings/backup-keys.js";
+export { locationOf } from "./settings/backup-location.js";

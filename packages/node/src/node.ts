@@ -87,6 +87,7 @@ export class Node implements RunningNode {
       await this.#frontend.listen();
       return;
     }
+    await this.#parts.backup.start();
     const peer = await this.#transport.listen();
     const client = await this.#frontend.listen();
     warnOfRaisedLimit(this.#options, this.#logger);
@@ -193,6 +194,7 @@ export class Node implements RunningNode {
         this.#parts.metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
+      compactable: (wanted) => this.#parts.backup.member?.compactable(wanted) ?? wanted,
       onApplied: () => this.#applied(),
       onFailed: (error) => this.fail(error),
       // Disconnected clients resume their requests and watches on another node.
@@ -213,7 +215,9 @@ export class Node implements RunningNode {
       return;
     }
     this.#applied();
+    this.#parts.backup.opened(this.#serving);
     this.#ticker = startTicks(opened.group, {
+      backup: this.#parts.backup.member,
       transport: this.#transport,
       space: this.#parts.space,
       frontend: this.#frontend,
@@ -290,6 +294,7 @@ export class Node implements RunningNode {
     this.#parts.authority.close();
     await this.#frontend.close();
     await this.#transport.close();
+    await this.#parts.backup.stop({ isClean: !hasFailed() });
     await serving?.closeStore({ isClean: !hasFailed() });
     await this.#log.close();
     this.#logger.info("stopped");

@@ -1,3 +1,4 @@
+import type { Backup } from "./backup/ship/backup.js";
 import type { DiskSpace } from "./data-dir/disk-space.js";
 import type { Frontend } from "./frontend.js";
 import type { Group } from "./group/group.js";
@@ -6,13 +7,14 @@ import { Ticker } from "./pace/ticker.js";
 import type { PeerTransport } from "./peer/transport.js";
 
 interface Ticked {
+  readonly backup: Backup | null;
   readonly transport: PeerTransport;
   readonly space: DiskSpace;
   readonly frontend: Frontend;
 }
 
 /** Starts the ticker for all parts of a node. It ticks less often while every part is idle. */
-export function startTicks(group: Group, { frontend, space, transport }: Ticked): Ticker {
+export function startTicks(group: Group, { backup, frontend, space, transport }: Ticked): Ticker {
   const handOver = new HandOver(group);
   return new Ticker({
     ...group.pace,
@@ -20,6 +22,7 @@ export function startTicks(group: Group, { frontend, space, transport }: Ticked)
     onTicks: (nowMs, ticks) => {
       group.tick(nowMs, ticks);
       transport.tick(nowMs);
+      backup?.tick(nowMs);
       handOver.tick(nowMs, space.admits && !group.isStalled);
       frontend.tick(nowMs, space.hasSpare);
       return frontend.needsTicks ? 1 : group.idleTicks;

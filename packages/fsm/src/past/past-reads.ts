@@ -57,6 +57,19 @@ export class PastReads {
     });
   }
 
+  /** Returns the time and author of one change, for somebody who has the data's files and so may see all names. */
+  meaningForOwner(
+    key: Uint8Array,
+    revision: number,
+    originMs: number,
+  ): Promise<ReturnType<typeof meaningOf>> {
+    return this.#store.readPast(async (past) => {
+      const change = past.lastChange(key, revision);
+      const stamp = change === null ? null : past.stampOf(change);
+      return meaningOf(revision, stamp, { user: 0, originMs, isOwner: true }, this.#state);
+    });
+  }
+
   /** Bisects the stamps. Changes without a stamp are older than all others, and their time is unknown. */
   momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
     return this.#store.readPast(async (past) => {

@@ -33,6 +33,8 @@ export interface Viewer {
   readonly user: number;
   /** The node's own wall-clock time minus log time. It stands in for an origin that is not agreed yet. */
   readonly originMs: number;
+  /** Whether the viewer reads the files, where no permission applies. */
+  readonly isOwner?: boolean;
 }
 
 type Meaning = Pick<RevisionSummary, "timeMs" | "isTimeApproximate" | "author">;
@@ -63,7 +65,7 @@ function authorOf({ client, user }: Stamp, viewer: Viewer, { authors, users }: M
   const ownKind = OWN_KINDS.get(client);
   if (ownKind !== undefined) return { kind: ownKind, ...NOBODY };
   const maySee = users.rightsOf(viewer.user)?.isRoot === true || users.numbered(viewer.user)?.id === user;
-  if (!maySee) return { kind: "hidden", ...NOBODY };
+  if (!maySee && viewer.isOwner !== true) return { kind: "hidden", ...NOBODY };
   const stored = user === 0 ? null : (users.withId(user)?.name ?? authors.formerUser(user));
   const label = authors.labelOf(client);
   const { address = null, name = null } = label === null ? {} : splitLabel(label);

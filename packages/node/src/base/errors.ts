@@ -85,6 +85,7 @@ const EXIT_CODES: Readonly<Record<string, number>> = {
   NEWER_FORMAT: EXIT.usage,
   UNKNOWN_FORMAT: EXIT.usage,
   NOT_MOUNTED: EXIT.notYet,
+  BACKUP_UNAVAILABLE: EXIT.notYet,
   WAL_LOCKED: EXIT.inUse,
   REMOVED: EXIT.removed,
   DAMAGED: EXIT.damaged,

@@ -21,6 +21,8 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly logFormat: number;
   /** Returns the newest log format that a reachable member supports, or null if that is unknown. */
   readonly logFormatOf: (server: ServerId) => number | null;
+  /** Returns how far the backup lets the log be compacted, given the index that the group wants (B4). */
+  readonly compactable: (wanted: number) => number;
   /** Called when the applied index has advanced: after the results of each batch, and after a snapshot is installed. */
   readonly onApplied: () => void;
   /** Called on a fatal error, such as a violated invariant or a failure of the log or the store (R17, W1, F4). */

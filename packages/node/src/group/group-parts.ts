@@ -316,7 +316,7 @@ function assembleHealing(
 }
 
 function assembleCheckpointer(
-  { id: group, log, logger, onFailed, options, space, timings }: GroupHost,
+  { compactable, id: group, log, logger, onFailed, options, space, timings }: GroupHost,
   { applier, data, raft, step }: Pick<GroupParts, "raft" | "data" | "applier"> & Pick<GroupLoop, "step">,
 ): Checkpointer {
   const hasSpare = (): boolean => space.hasSpare;
@@ -329,6 +329,7 @@ function assembleCheckpointer(
     hasSpare,
     logger,
     coveredFor: (peer) => data?.snapshots.coveredFor(peer) ?? null,
+    compactable,
     onCompacted: (index) => step({ kind: "compacted", index }),
   });
   return new Checkpointer({

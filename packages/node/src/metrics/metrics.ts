@@ -13,6 +13,7 @@ import { registerLeaseMetrics, registerStreamMetrics, registerTimeMetrics } from
 import { registerFollowerMetrics } from "./follower-metrics.js";
 import type { AcceptedPeers } from "../peer/transport.js";
 import { counter, gauge } from "./read-metric.js";
+import { registerBackupMetrics } from "./backup-metrics.js";
 import { registerHistoryMetrics, registerStoreMetrics } from "./store-metrics.js";
 import type { Timings } from "../base/timings.js";
 import { VERSION } from "../base/version.js";
@@ -39,6 +40,7 @@ export interface MetricsSource {
   readonly proposed: () => number;
   readonly rangesWaiting: () => number;
   readonly tickMs: number;
+  readonly backup: Parameters<typeof registerBackupMetrics>[1];
   readonly historyKeepMs: number;
   readonly nameOf: (serverId: string) => string;
   readonly budget: () => {
@@ -226,6 +228,7 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   gauge(registry, "raftkv_leases", "Active leases", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
   registerTimeMetrics(registry, () => serving()?.group.time ?? null);
+  registerBackupMetrics(registry, source.backup);
   registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
   const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(

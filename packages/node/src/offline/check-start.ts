@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileSystemSpace } from "@raftkv/store";
+import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
 import { remarksOnName } from "../settings/given-path.js";
 import { demandMounted, remarksOnMounts } from "../data-dir/mount-marker.js";
@@ -8,7 +9,7 @@ import type { FileSystemSpace } from "../data-dir/disk-space.js";
 import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
-import { checkDataDirectory } from "../data-dir/identity.js";
+import { checkDataDirectory, readRecord } from "../data-dir/identity.js";
 import { demandRestorable, remarksOnRestored } from "../data-dir/restored.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
@@ -48,7 +49,8 @@ export interface StartReport {
 
 /**
  * Checks that a node could start, without changing anything. It validates the settings and the data directory's
- * contents and permissions. It also checks that the listen addresses belong to this machine.
+ * contents and permissions. It also checks that the listen addresses belong to this machine, and tries
+ * the backup's location with an object that it removes again.
  * @throws the errors that `parseNodeOptions` and `startNode` would throw.
  * @throws {ReplicaDiffersError} if the replica is quarantined. Such a node would start but never serve.
  */
@@ -80,6 +82,7 @@ export async function checkStart(
     ...(await spaceRemarks(options, existing, statfsOf)),
     ...(await addressRemarks(options.listenClient)),
     ...(await addressRemarks(options.listenPeer)),
+    ...(await backupRemarks(options, resumes, environment)),
     ...certificateRemarks(options.clientCertificates, options.advertiseClient),
     ...certificateRemarks(options.peerCertificates, options.advertisePeer),
   ];
@@ -112,6 +115,23 @@ async function addressRemarks(address: HostPort): Promise<string[]> {
     return [`${formatHostPort(address)} is in use now: a node that runs there must be stopped first`];
   }
   return [];
+}
+
+/** @throws {BackupError} if a leader could not keep the backup. */
+async function backupRemarks(
+  { autoRestore, backupKeyFile, backupTo, dataDir }: NodeOptions,
+  resumes: boolean,
+  environment: Environment,
+): Promise<string[]> {
+  if (backupTo === undefined || backupKeyFile === undefined) return [];
+  const { clusterId = null, restored = null } = resumes ? readRecord(dataDir) : {};
+  const destination = new Destination(backupTo, backupKeyFile, environment);
+  const clusters = await destination.try(clusterId).finally(() => destination.location.close());
+  if (clusters.length === 0 || clusterId !== null || restored !== null) return [];
+  const otherwise = autoRestore === true ? "restores that backup" : "waits for `raftkv snapshot restore`";
+  return [
+    `${backupTo} holds a backup, so this node joins its cluster or ${otherwise}, and founds no empty one`,
+  ];
 }
 
 function certificateRemarks(files: CertificateFiles | null, advertised: HostPort): readonly string[] {

@@ -1,8 +1,6 @@
-import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import { readdir, rm, rmdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
-import { withExpiryHeld } from "@raftkv/fsm";
 import {
   SnapshotFileParser,
   Store,
@@ -16,6 +14,7 @@ import type { Checkpoint, SnapshotAbout, SnapshotWriter } from "@raftkv/store";
 import { demandMounted, markMounts, markerOf } from "../data-dir/mount-marker.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
+import { changedHead, replayedDigest, sourceOf } from "../group/snapshot/restored-head.js";
 import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js";
 import type { InitialMember } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
@@ -23,8 +22,6 @@ import { warnOfUnknown } from "../settings/unknown-settings.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
-/** The highest revision after `bumpRevision`. It leaves half of the safe integers for the new cluster's writes. */
-const REVISION_MAX = 2 ** 52;
 
 export interface RestoreOptions {
   /** The path of a file written by `raftkv snapshot save`. */
@@ -187,7 +184,8 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   }
   const stateHash = contents === null ? null : await verifyStores(pending, changed, contents);
   const { index, term, revision, floor, keys } = changed;
-  const source = sourceOf(digest, changed, options.holdExpiry === true);
+  const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
+  const source = sourceOf(identity, changed, options.holdExpiry === true);
   for (const { name, dataDir } of pending) {
     saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
   }
@@ -209,33 +207,6 @@ async function readInto(options: RestoreOptions, pending: readonly Target[]): Pr
   }
   parser.end();
   return parser;
-}
-
-/**
- * Returns the new cluster's initial checkpoint. Leases and their keys are kept, and the first log entry resets each
- * lease to its full TTL (F5). Sessions are dropped, because their clients may have seen writes that the snapshot lacks.
- */
-async function changedHead(
-  head: Checkpoint,
-  { bumpRevision, holdExpiry, markCompacted }: RestoreOptions,
-): Promise<Checkpoint> {
-  const revision = head.revision + bumpRevision;
-  if (revision > REVISION_MAX)
-    throw new ConfigurationError(
-      "--bump-revision",
-      String(bumpRevision),
-      `at most ${REVISION_MAX - head.revision}`,
-    );
-  const state = new Map(holdExpiry === true ? await withExpiryHeld(head.state, FIRST_GROUP) : head.state);
-  state.delete("sessions");
-  state.delete("session-owners");
-  return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
-}
-
-/** Returns `Restored.source`. It covers the restore options, because different options produce different replicas. */
-function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
-  const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
-  return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);
 }
 
 /** Opens each store as a node would, verifies its contents against the snapshot, and returns the state hash. */

@@ -9,11 +9,13 @@ export const NOT_THEIRS: PeerRefusal = {
   message: "this node is not a member of that cluster",
 };
 
-/** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33). */
+/** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33, B10). */
 export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
-  const { formed, lostCluster, record, wantedClusterId } = formation;
+  const { formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
   const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
+  if (hold.reason !== null && peer.clusterId === null)
+    return refusal(`${record.name} founds no cluster before it has settled what its backup holds`);
   if (lostCluster !== null && peer.clusterId === null)
     return refusal(
       `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster)}`,

@@ -4,13 +4,14 @@ import { serverId } from "raft-ts";
 import type { Answered } from "../group/members/view.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { clusterIdOf } from "../data-dir/identity.js";
-import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
+import type { MemberRecord, NodeRecord, RestoredFrom } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { Callers } from "./callers.js";
 import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
+import { FoundingHold } from "./founding-hold.js";
 import { Founding, hasSameFounders } from "./founding.js";
 import { hasMissedRemoval, identityOf, lists } from "./member-lists.js";
 import { withPeer } from "./member-records.js";
@@ -41,6 +42,7 @@ export interface FormationContext extends RosterContext {
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
+  readonly hold = new FoundingHold();
   readonly callers = new Callers(() => this.#formWhenComplete());
   /** Null without --auto. */
   readonly #founding: Founding | null;
@@ -58,6 +60,7 @@ export class Formation extends Roster {
   readonly #abilities = new Map<string, { readonly logFormat: number; readonly isAuto: boolean }>();
   /** The cluster's log format according to the applied entries. Peers that do not support the format are rejected. */
   #logFormat = LOG_FORMAT_BASE;
+  #hasStarted = false;
 
   constructor(options: NodeOptions, record: NodeRecord, context: FormationContext) {
     super(options, record, context);
@@ -147,7 +150,21 @@ export class Formation extends Roster {
 
   /** Forms a single-node cluster, at once or after listening for the members of an existing one (R33). */
   start(listensFirst: boolean): void {
+    this.#hasStarted = true;
     if (listensFirst) this.callers.listen();
+    this.#formWhenComplete();
+  }
+
+  /** Ends the hold, because the location is empty or this node has restored it. The record is written last (B11). */
+  release(restored: RestoredFrom | null): void {
+    if (restored !== null) {
+      const { rejoins: _, ...record } = this.record;
+      this.save({ ...record, start: "init", restored });
+      this.#confirmedBy.clear();
+    }
+    this.hold.reason = null;
+    if (!this.#hasStarted) return;
+    this.#context.onIdentity();
     this.#formWhenComplete();
   }
 
@@ -163,6 +180,9 @@ export class Formation extends Roster {
       if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
       this.callers.called(peer);
     }
+    this.hold.met(peer);
+    // The backup of a cluster that has formed with this node's confirmation is no reason to stay out of it.
+    if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;
     const stranger = otherCluster(this, peer);
     if (stranger === null) this.#adopt(peer);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
@@ -258,7 +278,8 @@ export class Formation extends Roster {
   }
 
   #formWhenComplete(hasBegun = false): void {
-    if (this.formed || this.isJoining || !(hasBegun || this.callers.isQuiet)) return;
+    if (this.formed || this.isJoining || this.hold.reason !== null) return;
+    if (!hasBegun && !this.callers.isQuiet) return;
     if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.record) !== true) this.#form();
   }
 

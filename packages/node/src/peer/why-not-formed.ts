@@ -12,9 +12,11 @@ export function whyRefused(formation: Formation, { code, message }: Refused): st
 
 /** Returns what a node without a cluster is waiting for, and what an operator can do about it. */
 export function whyNotFormed(formation: Formation): string {
-  const { callers, isJoining, lostCluster, missing, record, standing, wantedClusterId } = formation;
+  const { callers, hold, isJoining, lostCluster, missing, record, standing, wantedClusterId } = formation;
   const refusal = standing.of(record);
   const { members, name } = record;
+  if (hold.reason !== null && !hold.seesCluster && !formation.formed)
+    return `this node has no data, and founds no empty cluster: ${hold.reason}`;
   if (refusal !== null) return whyRefused(formation, refusal);
   if (formation.formed) return "this node is starting: it has not opened its data yet";
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;

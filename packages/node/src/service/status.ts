@@ -2,6 +2,7 @@ import type { LeaderLeaseSettings } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
 import type { Authority } from "../auth/authority.js";
+import type { Backup, BackupStatus } from "../backup/ship/backup.js";
 import type { Formation } from "../peer/formation.js";
 import { whyNotFormed } from "../peer/why-not-formed.js";
 import type { Group } from "../group/group.js";
@@ -52,6 +53,8 @@ export interface NodeStatus {
   readonly expiryHeld?: boolean;
   /** Null on a witness and before the cluster has formed. */
   readonly history?: HistoryStatus | null;
+  /** Null without `--backup-to`, on a witness, and before the cluster has formed. */
+  readonly backup?: BackupStatus | null;
   /** The log format in effect at the applied index. Null on a witness and before the cluster has formed. */
   readonly logFormat: number | null;
   /** The leader lease settings in this node's log, or null if leader leases are off (R19). */
@@ -94,6 +97,7 @@ export interface StatusSource {
     readonly data: { readonly hashChecks: HashChecks; readonly logFormat: number } | null;
   } | null;
   readonly failure: () => Error | null;
+  readonly backup: { readonly member: Backup | null };
 }
 
 /** @param hash true to compute both hashes, or a revision to compute only `hash` at that revision. */
@@ -136,6 +140,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     clockAlarm: serving?.group.time.alarm ?? null,
     expiryHeld: serving?.group.time.isHeld ?? false,
     history: serving?.group.history.status ?? null,
+    backup: source.backup.member?.status ?? null,
     logFormat: healing === null ? (serving?.data?.logFormat ?? null) : null,
     leaderLeases: leases?.settings ?? null,
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,
@@ -185,9 +190,18 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
 
 /** Removes stored keys from the status's error messages, so that any client may see the status (A3). */
 export function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
-  const { failure, hashAlarm, healing } = found;
+  const { backup = null, failure, hashAlarm, healing } = found;
+  const ofBackup = backup?.failure ?? null;
   return {
     ...found,
+    backup: backup && {
+      ...backup,
+      // A snapshot that meets a damaged record fails with a message that names its key.
+      failure:
+        ofBackup?.code === "STORE_CORRUPT"
+          ? { ...ofBackup, message: authority.forAnybody(ofBackup.message) }
+          : ofBackup,
+    },
     failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
     hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),
     healing: healing && authority.forAnybody(healing),

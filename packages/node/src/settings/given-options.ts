@@ -1,4 +1,5 @@
 import type { AUTH_KNOBS } from "./knobs/auth-knobs.js";
+import type { BACKUP_KNOBS } from "./knobs/backup-knobs.js";
 import type { ETCD_KNOBS } from "./knobs/etcd-knobs.js";
 import type { HTTP2_KNOBS } from "./knobs/http2-knobs.js";
 import { knobAllowed, parseKnob } from "./knobs/knob.js";
@@ -13,6 +14,7 @@ import { SETTING_NAMES, warnOfUnknown } from "./unknown-settings.js";
 /** The numeric settings ("knobs") that were added after raftkv 0.1.0. */
 type LaterKnob =
   | keyof (typeof AUTH_KNOBS & typeof ETCD_KNOBS & typeof HTTP2_KNOBS & typeof STREAM_KNOBS)
+  | keyof typeof BACKUP_KNOBS
   | "logExitWaitMs"
   | "logUnreadBytes"
   | "maxHealings"
@@ -32,7 +34,7 @@ export type StartOptions = {
 };
 
 /** `parseNodeOptions` turns these settings into `start` and the certificates, so a node does not read them itself. */
-const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|(?!cluster).+File)$/;
+const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|(?!cluster|backup).+File)$/;
 const OPTION_NAMES = [
   ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
   "start",

@@ -1,5 +1,7 @@
 import { MEMBERS_MAX, isMemberName } from "@raftkv/protocol/member-name";
 import { parseFsmSyncMode } from "@raftkv/store/sync-mode";
+import { readBackupOptions } from "./backup-options.js";
+import type { BackupOptions } from "./backup-options.js";
 import { openConfigFile } from "./config-file.js";
 import { directoryPath, filePath } from "./given-path.js";
 import {
@@ -31,7 +33,7 @@ export interface InitialMember extends HostPort {
 }
 
 /** A node's validated options. Times are in milliseconds, and sizes in bytes. */
-export interface NodeOptions extends KnobValues, TlsOptions {
+export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   readonly name: string;
   /** An absolute path. */
   readonly dataDir: string;
@@ -334,6 +336,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     ...formation,
     ...addresses,
     ...tls,
+    ...readBackupOptions(settings, formation, dataDir),
     witness,
     fsmSyncMode,
     insecure,

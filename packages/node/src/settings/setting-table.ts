@@ -56,6 +56,9 @@ export const SETTINGS = {
   peerCertFile: text("use mutual TLS between members with this certificate (PEM)"),
   peerKeyFile: text("the private key of --peer-cert-file (PEM)"),
   peerTrustedCaFile: text("the CA that signs the members' certificates (PEM)"),
+  backupTo: text("back up continuously to this shared directory, or to s3://BUCKET/PREFIX"),
+  backupKeyFile: text("the keys that encrypt the backup: lines of 64 hexadecimal digits, the newest first"),
+  autoRestore: onOff("with --auto: restore the backup when all founders have lost their data"),
   authWithoutPeerTls: onOff("allow enabling authentication without TLS between members"),
   statusAccess: text(
     "who may read /metrics and /v1/status while authentication is on: anybody, login or root",

@@ -11,6 +11,7 @@ export type RawNodeOptions = {
 export type RawTextName = Exclude<keyof NodeOptions, "start" | keyof TlsOptions | RawFlagName> | TlsFileName;
 export type RawFlagName =
   | "auto"
+  | "autoRestore"
   | "init"
   | "join"
   | "insecure"

@@ -30,6 +30,8 @@ export interface SnapshotAbout {
   readonly version: string;
   /** That node's wall-clock time in ISO 8601 format. It is informational only. */
   readonly savedAt: string;
+  /** Is set if the snapshot was made by replaying a continuous backup. */
+  readonly isReplayed?: true;
 }
 
 export class SnapshotFileError extends StoreError {
@@ -57,9 +59,9 @@ export class SnapshotFileError extends StoreError {
 }
 
 /** Encodes the file header: a line with a checksum and length, followed by a line of JSON. */
-export function encodeAbout({ clusterId, node, version, savedAt }: SnapshotAbout): Buffer {
+export function encodeAbout({ clusterId, node, version, savedAt, isReplayed }: SnapshotAbout): Buffer {
   const body = Buffer.from(
-    `${JSON.stringify({ format: SNAPSHOT_FILE_FORMAT, clusterId, node, version, savedAt })}\n`,
+    `${JSON.stringify({ format: SNAPSHOT_FILE_FORMAT, clusterId, node, version, savedAt, isReplayed })}\n`,
   );
   const crc = crc32(body).toString(16).padStart(8, "0");
   return Buffer.concat([Buffer.from(`raftkv-snapshot crc32=${crc} bytes=${body.length}\n`), body]);
@@ -185,11 +187,13 @@ export class SnapshotFileParser {
     const line = bytes.subarray(0, length);
     const found = crc32(line).toString(16).padStart(8, "0");
     if (found !== crc) throw this.#damaged(`a checksum of 0x${crc}`, `0x${found}`);
-    const { format, clusterId, node, version, savedAt } = JSON.parse(line.toString()) as SnapshotAbout & {
+    const { format, clusterId, node, version, savedAt, isReplayed } = JSON.parse(
+      line.toString(),
+    ) as SnapshotAbout & {
       readonly format: number;
     };
     if (format > SNAPSHOT_FILE_FORMAT) throw new SnapshotFormatError(format);
-    this.#about = { clusterId, node, version, savedAt };
+    this.#about = { clusterId, node, version, savedAt, ...(isReplayed === true ? { isReplayed } : {}) };
     return length;
   }
 

@@ -49,6 +49,11 @@ export class SnapshotWriter {
     return this.#check.next;
   }
 
+  /** The snapshot's checkpoint, or null until its chunks have been added. */
+  get head(): Checkpoint | null {
+    return this.#check.head;
+  }
+
   get complete(): boolean {
     return this.#check.complete;
   }

@@ -26,6 +26,8 @@ export interface LogCompactionOptions {
   readonly logger: Logger;
   /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
   readonly coveredFor: (peer: ServerId) => LogIndex | null;
+  /** Returns how far the backup lets the log be compacted, given the index that would do otherwise. */
+  readonly compactable: (wanted: number) => number;
   /** Called when the log has been compacted up to and including `index`. */
   readonly onCompacted: (index: LogIndex) => void;
 }
@@ -33,7 +35,8 @@ export interface LogCompactionOptions {
 /**
  * Compacts the log after a checkpoint, and never beyond the checkpoint (W5, S4). A short tail of the log is always kept
  * for slow followers, and a longer tail if an active member needs it. A member that is receiving a snapshot gets the
- * longest tail, so that it does not need a second snapshot. That longest tail is given up when disk space is low (W12).
+ * longest tail, so that it does not need a second snapshot, and so does a backup that lags (B4). That longest
+ * tail is given up when disk space is low (W12).
  *
  * A witness cannot send snapshots, so it keeps its log until the leader reports that all data members have it (R24).
  */
@@ -75,7 +78,7 @@ export class LogCompaction {
   }
 
   #limit(checkpoint: LogIndex): LogIndex {
-    const { hasSpare, isWitness, policy, raft } = this.#options;
+    const { compactable, hasSpare, isWitness, policy, raft } = this.#options;
     const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(policy.logKeepBytes));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
     if (isWitness) return logIndex(Math.min(checkpoint, tail, dataDurableIndex));
@@ -88,7 +91,10 @@ export class LogCompaction {
     );
     // The core learns the applied index only at the end of a batch, so its `appliedIndex` can be lower than the
     // checkpoint. Do not compact beyond either of them.
-    return logIndex(Math.min(checkpoint, appliedIndex, tail, ...forMembers));
+    const wanted = Math.min(checkpoint, appliedIndex, tail, ...forMembers);
+    // A gap in the backup is better than a full disk (B4).
+    const forBackup = hasSpare() ? Math.max(compactable(wanted), behindSnapshot) : wanted;
+    return logIndex(Math.min(wanted, forBackup));
   }
 
   /** Warns if compacting to `index` forces another snapshot on a member. This happens at most once per snapshot. */

@@ -1,4 +1,5 @@
 import { AUTH_KNOBS } from "./auth-knobs.js";
+import { BACKUP_KNOBS } from "./backup-knobs.js";
 import { CLIENT_KNOBS } from "./client-knobs.js";
 import { ETCD_KNOBS } from "./etcd-knobs.js";
 import { HTTP2_KNOBS } from "./http2-knobs.js";
@@ -218,6 +219,7 @@ export const KNOBS = {
     unit: "ms",
     description: "with --auto: how long a member must be silent before an empty node may take its place",
   },
+  ...BACKUP_KNOBS,
   ...CLIENT_KNOBS,
   ...STREAM_KNOBS,
   ...AUTH_KNOBS,

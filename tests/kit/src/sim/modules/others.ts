@@ -12,6 +12,9 @@ const LEVELS = { trace: 10, debug: 20, info: 30, warn: 40, error: 50, fatal: 60 
 export const random = (): number => currentProcess().random.fraction();
 
 export const crypto = {
+  createCipheriv: realCrypto.createCipheriv,
+  createDecipheriv: realCrypto.createDecipheriv,
+  hkdfSync: realCrypto.hkdfSync,
   createHash: realCrypto.createHash,
   createHmac: realCrypto.createHmac,
   scryptSync: realCrypto.scryptSync,

@@ -1,0 +1,48 @@
+import { readBackupKeys } from "../settings/backup-keys.js";
+import type { BackupKeys } from "../settings/backup-keys.js";
+import type { Environment } from "../settings/settings.js";
+import { BackupError, isDamage } from "./errors.js";
+import { Folder } from "./format/folder.js";
+import { newId } from "./format/names.js";
+import type { Location } from "./location/location.js";
+import { openLocation } from "./location/open-location.js";
+import { catalogOf } from "./replay/catalog.js";
+import type { ClusterBackup } from "./replay/catalog.js";
+
+/** A location together with the keys of its objects. */
+export class Destination {
+  readonly location: Location;
+  readonly #keys: BackupKeys;
+
+  /** @throws {ConfigurationError} if the key file is unusable. */
+  constructor(url: string, keyFile: string, environment: Environment) {
+    this.#keys = readBackupKeys(keyFile);
+    this.location = openLocation(url, environment);
+  }
+
+  folder(clusterId: string): Folder {
+    return new Folder(this.location, this.#keys, clusterId);
+  }
+
+  /** Tries every kind of request that a leader makes, and the key. Returns the clusters that have a backup there. */
+  async try(ownClusterId: string | null): Promise<ClusterBackup[]> {
+    const { location } = this;
+    const clusters = await catalogOf(location);
+    const [name, bytes] = [`check-${newId()}`, Buffer.from("raftkv")];
+    await location.put(name, bytes);
+    const read = await location.get(name);
+    await location.remove([name]);
+    if (read?.equals(bytes) !== true)
+      throw new BackupError("BACKUP_DAMAGED", `${location.url} did not return what was stored there`);
+    const own = clusters.findLast(({ clusterId }) => clusterId === (ownClusterId ?? clusterId));
+    const snapshot = own?.snapshots.at(-1);
+    if (own === undefined || snapshot === undefined) return clusters;
+    // A leader replaces a damaged snapshot, so that is no reason not to start.
+    await this.folder(own.clusterId)
+      .manifest(snapshot)
+      .catch((error: unknown) => {
+        if (!isDamage(error)) throw error;
+      });
+    return clusters;
+  }
+}

@@ -1,0 +1,78 @@
+import type { BackupKeys } from "../../settings/backup-keys.js";
+import { BackupError } from "../errors.js";
+import type { Location } from "../location/location.js";
+import { parseName, partName, sortable } from "./names.js";
+import type { Kind, Stored } from "./names.js";
+import { seal, unseal } from "./seal.js";
+
+/** An object ends once it holds this many bytes. */
+export const OBJECT_BYTES = 4 * 1024 * 1024;
+
+/** A snapshot's own object. It is written after the parts, and the snapshot counts only then (B1). */
+export interface Manifest {
+  readonly parts: number;
+  /** The raftkv version that took the snapshot. */
+  readonly version: string;
+}
+
+/** Lists one kind of a cluster's objects from an index on, ordered by their last index. It needs no key. */
+export async function listStored(
+  location: Location,
+  clusterId: string,
+  kind: Kind,
+  fromIndex = 0,
+): Promise<Stored[]> {
+  const names = await location.list(`${clusterId}/${kind}`, sortable(fromIndex));
+  return names.flatMap((name) => parseName(kind, name) ?? []);
+}
+
+/** One cluster's objects. All names are relative to its folder, so it cannot touch those of another cluster (B7). */
+export class Folder {
+  readonly clusterId: string;
+  readonly #location: Location;
+  readonly #keys: BackupKeys;
+
+  constructor(location: Location, keys: BackupKeys, clusterId: string) {
+    this.clusterId = clusterId;
+    this.#location = location;
+    this.#keys = keys;
+  }
+
+  list(kind: Kind, fromIndex = 0): Promise<Stored[]> {
+    return listStored(this.#location, this.clusterId, kind, fromIndex);
+  }
+
+  async parts(): Promise<string[]> {
+    return (await this.#location.list(`${this.clusterId}/parts`)).map((name) => `parts/${name}`);
+  }
+
+  async read(name: string): Promise<Buffer> {
+    const path = this.#path(name);
+    const sealed = await this.#location.get(path);
+    if (sealed === null) throw new BackupError("BACKUP_DAMAGED", `${path} is missing`);
+    return unseal(this.#keys, path, sealed);
+  }
+
+  async manifest(snapshot: Stored): Promise<Manifest> {
+    return JSON.parse((await this.read(snapshot.name)).toString()) as Manifest;
+  }
+
+  /** Yields the bytes of a snapshot file, one part at a time. */
+  async *snapshotFile(snapshot: Stored): AsyncGenerator<Buffer, void, void> {
+    const { parts } = await this.manifest(snapshot);
+    for (let number = 1; number <= parts; number += 1) yield await this.read(partName(snapshot, number));
+  }
+
+  write(name: string, pieces: readonly Uint8Array[]): Promise<void> {
+    const path = this.#path(name);
+    return this.#location.put(path, seal(this.#keys, path, pieces));
+  }
+
+  async remove(names: readonly string[]): Promise<void> {
+    if (names.length > 0) await this.#location.remove(names.map((name) => this.#path(name)));
+  }
+
+  #path(name: string): string {
+    return `${this.clusterId}/${name}`;
+  }
+}

@@ -1,0 +1,222 @@
+import { join } from "node:path";
+import { delay, performance } from "@raftkv/protocol/timers";
+import { readClusterFile } from "../../data-dir/cluster-file.js";
+import { isWitness } from "../../data-dir/identity.js";
+import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import type { Logger } from "../../log-lines/logger.js";
+import type { NodeOptions } from "../../settings/options.js";
+import type { Destination } from "../destination.js";
+import { BackupError } from "../errors.js";
+import { markText } from "../format/periods.js";
+import { catalogOf, choose, revisionAfter } from "../replay/catalog.js";
+import type { ClusterBackup } from "../replay/catalog.js";
+import { replayTo } from "../replay/to-point.js";
+import { discardUnfinished, moveIn, stage, stagingOf } from "./restore-in-place.js";
+
+/** A cluster that takes writes ships several times within this many periods, or within this time at most (B11). */
+const QUIET_PERIODS = 6;
+const QUIET_MS_MAX = 30_000;
+const POLL_MS = 250;
+/** The members of a living cluster call an empty node within this time, and then its wait needs no explanation. */
+const UNREMARKED_MS = 3_000;
+
+/** The part of the cluster's formation that an empty founder needs. */
+export interface Forming {
+  readonly record: NodeRecord;
+  readonly hold: {
+    reason: string | null;
+    readonly seesCluster: boolean;
+    unheard(record: NodeRecord): string[];
+  };
+  release(restored: RestoredFrom | null): void;
+}
+
+export interface FounderHost {
+  readonly options: NodeOptions;
+  readonly logger: Logger;
+  readonly destination: Destination;
+  readonly formation: Forming;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** Ends a restore that is no longer wanted. */
+class Overtaken extends Error {}
+
+/**
+ * Keeps an empty node from founding a cluster until it has found the location empty or has restored it (B10, B11). It
+ * does not keep the node from joining a cluster that exists.
+ */
+export class EmptyFounder {
+  readonly #host: FounderHost;
+  readonly #startMs = performance.now();
+  #said: string | null = null;
+  #isClosed = false;
+  /** Is not null while a replay has stores open. It never rejects. */
+  #restoring: Promise<unknown> | null = null;
+
+  constructor(host: FounderHost) {
+    this.#host = host;
+    host.formation.hold.reason = `it is looking for a backup in ${host.destination.location.url}`;
+  }
+
+  /** Resolves after the first look at the location, or after a short time without an answer. */
+  start(): Promise<void> {
+    const first = this.#attempt();
+    this.#run(first).catch(this.#host.onFailed);
+    return Promise.race([first.then(() => undefined), delay(UNREMARKED_MS, { ref: false })]);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.race([this.#restoring, delay(UNREMARKED_MS, { ref: false })]);
+  }
+
+  get #isOver(): boolean {
+    const { hold, record } = this.#host.formation;
+    return this.#isClosed || hold.reason === null || record.clusterId !== null;
+  }
+
+  async #run(first: Promise<ClusterBackup[] | null>): Promise<void> {
+    const { formation, options } = this.#host;
+    for (let found = await first; !this.#isOver; found = await this.#attempt()) {
+      if (found !== null) await this.#comeBack(found).catch((error: unknown) => this.#failed(error));
+      await this.#wait(options.backupEveryMs);
+      while (!this.#isOver && formation.hold.seesCluster) await this.#wait(POLL_MS);
+      if (this.#isOver) return;
+    }
+  }
+
+  /** Returns the backups that this node should restore, or null if it has been released or must wait. */
+  async #attempt(): Promise<ClusterBackup[] | null> {
+    const { destination, formation, options } = this.#host;
+    const { url } = destination.location;
+    try {
+      const clusters = await catalogOf(destination.location);
+      if (this.#isOver) return null;
+      if (clusters.length === 0) formation.release(null);
+      else if (options.autoRestore === true) return clusters;
+      else
+        throw new BackupError(
+          "BACKUP_EXISTS",
+          `${url} holds a backup. To come back from it, stop the nodes and run \`raftkv snapshot restore ${url} --config SETTINGS\` ` +
+            "for each, or start them with --auto-restore. To begin an empty cluster, give another --backup-to",
+        );
+    } catch (error) {
+      this.#failed(error);
+    }
+    return null;
+  }
+
+  /** Restores the backup, unless anything suggests that its cluster still lives (B11). */
+  async #comeBack(clusters: readonly ClusterBackup[]): Promise<void> {
+    const { destination, formation, options } = this.#host;
+    const { location } = destination;
+    const known = readClusterFile(options);
+    const unlisted = known?.members.filter(
+      ({ name }) => !options.initialCluster.some((one) => one.name === name),
+    );
+    if (unlisted !== undefined && unlisted.length > 0) {
+      const names = unlisted.map(({ name }) => name).join(", ");
+      return this.#say(`its cluster also had ${names}: list all members in --initial-cluster to restore it`);
+    }
+    const isKnown = clusters.some(
+      ({ clusterId, periods }) => clusterId === known?.clusterId && periods.length > 0,
+    );
+    const backup = choose(location.url, clusters, {
+      cluster: isKnown ? (known?.clusterId ?? null) : null,
+      point: null,
+    });
+    const quietMs = Math.min(QUIET_PERIODS * options.backupEveryMs, QUIET_MS_MAX);
+    this.#say(
+      `it restores ${location.url} once nothing has been written there for ${quietMs / 1000} s`,
+      "info",
+    );
+    await this.#wait(quietMs);
+    for (let unheard = formation.hold.unheard(formation.record); unheard.length > 0;) {
+      if (this.#isOver || formation.hold.seesCluster) return;
+      this.#say(
+        `it restores ${location.url} once ${unheard.join(", ")} can tell that they have no data either`,
+      );
+      await this.#wait(POLL_MS);
+      unheard = formation.hold.unheard(formation.record);
+    }
+    if (this.#isOver || formation.hold.seesCluster) return;
+    if (fingerprintOf(await catalogOf(location)) !== fingerprintOf(clusters))
+      return this.#say(`a cluster still writes to ${location.url}, so it is not restored`);
+    const restoring = this.#restore(backup, revisionAfter(clusters));
+    this.#restoring = restoring.catch(() => undefined);
+    if (backup !== clusters.at(-1))
+      this.#host.logger.warn(
+        `cluster ${clusters.at(-1)?.clusterId} wrote to the backup later than the one that is restored`,
+      );
+    await restoring;
+  }
+
+  async #restore(backup: ClusterBackup, revision: number): Promise<void> {
+    const { destination, formation, logger, options } = this.#host;
+    const { dataDir } = options;
+    const { clusterId } = backup;
+    const goOn = (): void => {
+      if (this.#isOver || formation.hold.seesCluster) throw new Overtaken();
+    };
+    const onProgress = (bytes: number, total: number): void => {
+      goOn();
+      const percent = 10 * Math.floor((10 * bytes) / total);
+      this.#say(`it is restoring cluster ${clusterId} from its backup: ${percent}% replayed`, "info");
+    };
+    const work = {
+      directory: join(stagingOf(dataDir), "replay"),
+      onProgress,
+      onWarning: (text: string) => logger.warn(text),
+    };
+    try {
+      onProgress(0, 1);
+      const { replay, timeMs } = await replayTo(destination.folder(clusterId), backup, null, work);
+      const reached = markText({ revision: replay.store.revision, timeMs });
+      let restored: RestoredFrom;
+      try {
+        restored = await stage(dataDir, replay.store, { clusterId, revision }, goOn);
+      } finally {
+        await replay.close();
+      }
+      goOn();
+      if (!isWitness(formation.record)) moveIn(dataDir);
+      formation.release(restored);
+      logger.warn(
+        { clusterId, revision },
+        `restored cluster ${clusterId} up to ${reached}; revisions go on at ${revision}`,
+      );
+    } finally {
+      // Another process may own the directory of a closed node. The next start cleans up instead.
+      if (!this.#isClosed) discardUnfinished(dataDir, formation.record);
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (error instanceof Overtaken) return;
+    const { code = "INTERNAL", message } = error as NodeJS.ErrnoException;
+    this.#say(`${message} (${code})`, "error");
+  }
+
+  #say(reason: string, level: "info" | "warn" | "error" = "warn"): void {
+    const { formation, logger } = this.#host;
+    if (this.#isOver) return;
+    formation.hold.reason = reason;
+    const isEarly = level !== "info" && performance.now() - this.#startMs < UNREMARKED_MS;
+    if (reason === this.#said || isEarly || formation.hold.seesCluster) return;
+    this.#said = reason;
+    logger[level](`this node has no data, and founds no empty cluster: ${reason}`);
+  }
+
+  /** The wait is counted in steps, so that it does not pass while the process stands still. */
+  async #wait(ms: number): Promise<void> {
+    for (let left = ms; left > 0 && !this.#isOver; left -= POLL_MS)
+      await delay(Math.min(left, POLL_MS), { ref: false });
+  }
+}
+
+function fingerprintOf(clusters: readonly ClusterBackup[]): string {
+  return clusters
+    .map(({ clusterId, logs, snapshots }) => `${clusterId} ${logs.at(-1)?.name} ${snapshots.at(-1)?.name}`)
+    .join();
+}

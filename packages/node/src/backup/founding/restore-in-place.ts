@@ -1,0 +1,62 @@
+import { existsSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { installSnapshot, receiveSnapshot } from "@raftkv/store";
+import type { Checkpoint, Store } from "@raftkv/store";
+import { syncDirectory } from "../../data-dir/durable-file.js";
+import { createDirectory } from "../../data-dir/identity.js";
+import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import { FIRST_GROUP } from "../../group/open-group.js";
+import { changedHead, replayedDigest, sourceOf } from "../../group/snapshot/restored-head.js";
+
+/** While this folder exists, an empty node's store is a part of an unfinished restore (B11). */
+export const stagingOf = (dataDir: string): string => join(dataDir, "auto-restore");
+const storeOf = (dataDir: string): string => join(dataDir, "groups", String(FIRST_GROUP));
+
+/** Removes what a restore has left behind. The caller must hold the directory's lock. */
+export function discardUnfinished(dataDir: string, { clusterId, restored }: NodeRecord): void {
+  if (!existsSync(stagingOf(dataDir))) return;
+  if (clusterId === null && restored === null && existsSync(storeOf(dataDir))) {
+    rmSync(storeOf(dataDir), { recursive: true });
+    syncDirectory(join(dataDir, "groups"));
+  }
+  rmSync(stagingOf(dataDir), { recursive: true, force: true });
+  syncDirectory(dataDir);
+}
+
+/** Copies a replayed store into the staging folder, as the first store of a cluster that begins at `revision` (B9). */
+export async function stage(
+  dataDir: string,
+  store: Store,
+  { clusterId, revision }: { readonly clusterId: string; readonly revision: number },
+  goOn: () => void,
+): Promise<RestoredFrom> {
+  const directory = join(stagingOf(dataDir), "store");
+  createDirectory(directory);
+  const writer = await receiveSnapshot(directory);
+  const reader = await store.openSnapshot();
+  try {
+    for (let number = 0; !writer.complete; number += 1) {
+      await writer.add((await reader.chunk(number)) as Buffer);
+      reader.release(number + 1);
+      goOn();
+    }
+    const head = writer.head as Checkpoint;
+    const changed = await changedHead(head, { bumpRevision: revision - head.revision, markCompacted: true });
+    await writer.finish(() => changed);
+    await installSnapshot(directory);
+    const source = sourceOf(replayedDigest(clusterId, head), changed, false);
+    return { index: head.index, term: head.term, source };
+  } catch (error) {
+    await writer.abort();
+    throw error;
+  } finally {
+    await reader.close();
+  }
+}
+
+/** Makes the staged store the node's own. It counts only once node.json says so (B11). */
+export function moveIn(dataDir: string): void {
+  createDirectory(join(dataDir, "groups"));
+  renameSync(join(stagingOf(dataDir), "store"), storeOf(dataDir));
+  syncDirectory(join(dataDir, "groups"));
+}

@@ -1,0 +1,59 @@
+import type { Serving } from "../group/serving.js";
+import type { Logger } from "../log-lines/logger.js";
+import { KEY_FILE_ALLOWED } from "../settings/backup-keys.js";
+import type { NodeOptions } from "../settings/options.js";
+import { ConfigurationError } from "../settings/settings.js";
+import { Destination } from "./destination.js";
+import { EmptyFounder } from "./founding/empty-founder.js";
+import type { Forming } from "./founding/empty-founder.js";
+import { discardUnfinished } from "./founding/restore-in-place.js";
+import { Backup } from "./ship/backup.js";
+
+export interface NodeBackupHost {
+  readonly options: NodeOptions;
+  readonly logger: Logger;
+  readonly formation: Forming & { readonly isJoining: boolean };
+  readonly onFailed: (error: unknown) => void;
+}
+
+/** A node's dealings with `--backup-to` over its life: as an empty founder first, and then as a member. */
+export class NodeBackup {
+  /** Null without `--backup-to`, on a witness, and until the group is open. */
+  member: Backup | null = null;
+  readonly #host: NodeBackupHost;
+  readonly #destination: Destination | null = null;
+  readonly #founder: EmptyFounder | null = null;
+
+  constructor(host: NodeBackupHost) {
+    const { formation, options } = host;
+    const { autoRestore, backupKeyFile, backupTo, dataDir, initialCluster, name } = options;
+    this.#host = host;
+    discardUnfinished(dataDir, formation.record);
+    if (backupTo === undefined) return;
+    if (backupKeyFile === undefined)
+      throw new ConfigurationError("--backup-key-file", null, KEY_FILE_ALLOWED);
+    const destination = (this.#destination = new Destination(backupTo, backupKeyFile, process.env));
+    const isEmpty = formation.record.clusterId === null && formation.record.restored === null;
+    const mayRestore = autoRestore === true && initialCluster.some((member) => member.name === name);
+    if (isEmpty && (mayRestore || !formation.isJoining))
+      this.#founder = new EmptyFounder({ ...host, destination });
+  }
+
+  /** Lets a founder look at the location first, so that the founders of a new cluster need not refuse each other. */
+  async start(): Promise<void> {
+    await this.#founder?.start();
+  }
+
+  opened(serving: Serving): void {
+    const { clusterId } = this.#host.formation.record;
+    if (this.#destination === null || serving.data === null || clusterId === null) return;
+    this.member = new Backup({ ...this.#host, serving, folder: this.#destination.folder(clusterId) });
+  }
+
+  async stop(how: { readonly isClean: boolean }): Promise<void> {
+    await this.member?.stop(how);
+    const closing = this.#founder?.close();
+    this.#destination?.location.close();
+    await closing;
+  }
+}

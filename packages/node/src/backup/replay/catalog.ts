@@ -1,0 +1,94 @@
+// Lists the clusters in a location, and chooses the one to restore.
+import { BackupError } from "../errors.js";
+import { listStored } from "../format/folder.js";
+import { CLUSTER_FOLDER } from "../format/names.js";
+import type { Stored } from "../format/names.js";
+import { markText, periodsOf } from "../format/periods.js";
+import type { Period } from "../format/periods.js";
+import type { Location } from "../location/location.js";
+
+/** A restore jumps to a multiple of this, and leaves a tenth of it above the highest revision in the location (B9). */
+const REVISION_STEP = 100_000_000_000;
+
+export interface ClusterBackup {
+  readonly clusterId: string;
+  readonly snapshots: readonly Stored[];
+  readonly logs: readonly Stored[];
+  readonly periods: readonly Period[];
+  /** The times of the first and the last object. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly highestIndex: number;
+}
+
+/** A revision, a time, or null for the last moment. */
+export type Point = number | Date | null;
+
+/** Returns the clusters that have any object, in the order in which they were last written. */
+export async function catalogOf(location: Location): Promise<ClusterBackup[]> {
+  const clusters: ClusterBackup[] = [];
+  for (const clusterId of (await location.list("")).filter((name) => CLUSTER_FOLDER.test(name))) {
+    const snapshots = await listStored(location, clusterId, "snapshots");
+    const logs = await listStored(location, clusterId, "log");
+    // Only the ends are asked for their time, so that a clock that was wrong once does not decide for ever.
+    const ends = [snapshots[0], logs[0], snapshots.at(-1), logs.at(-1)].filter((end) => end !== undefined);
+    const [first, last] = [ends.sort((a, b) => a.index - b.index)[0], ends.at(-1)];
+    if (first === undefined || last === undefined) continue;
+    const periods = periodsOf(snapshots, logs);
+    const span = { fromMs: first.timeMs, toMs: last.timeMs, highestIndex: last.index };
+    clusters.push({ clusterId, snapshots, logs, periods, ...span });
+  }
+  return clusters.sort((a, b) => a.toMs - b.toMs);
+}
+
+/** Returns the first revision of a restored cluster. It exceeds every fencing token of the clusters before it (B9). */
+export function revisionAfter(clusters: readonly ClusterBackup[]): number {
+  const highest = clusters
+    .flatMap(({ logs, snapshots }) => [...logs, ...snapshots])
+    .reduce((most, { revision }) => Math.max(most, revision), 0);
+  return (Math.floor(highest / REVISION_STEP + 0.1) + 1) * REVISION_STEP;
+}
+
+export function periodsText(clusters: readonly ClusterBackup[]): string {
+  const periods = clusters.flatMap((cluster) => cluster.periods);
+  const texts = periods.map(({ from, to }) => `from ${markText(from)} to ${markText(to)}`);
+  return texts.length === 0 ? "it has no complete snapshot yet" : `it can restore ${texts.join(", and ")}`;
+}
+
+/**
+ * Returns the cluster with this id or beginning of an id, or else the one that ran at the point.
+ * @throws {BackupError} BACKUP_MISSING, BACKUP_GAP, or BACKUP_AMBIGUOUS if several ran side by side.
+ */
+export function choose(
+  url: string,
+  all: readonly ClusterBackup[],
+  { cluster, point }: { readonly cluster: string | null; readonly point: Point },
+): ClusterBackup {
+  const named = all.filter(({ clusterId }) => clusterId.startsWith(cluster ?? ""));
+  if (named.length === 0) {
+    const which = all.length === 0 ? "" : ` of cluster ${cluster}, only of ${idsOf(all)}`;
+    throw new BackupError("BACKUP_MISSING", `${url} holds no backup${which}`);
+  }
+  const hasBegun = ({ revision, timeMs }: Stored): boolean =>
+    point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
+  const begun = named.filter(({ snapshots }) => snapshots.some(hasBegun));
+  const holding = begun.filter(({ periods }) =>
+    periods.some(({ from, to }) => hasBegun(from) && typeof point === "number" && point <= to.revision),
+  );
+  const chosen = holding.at(-1) ?? begun.at(-1);
+  if (chosen === undefined)
+    throw new BackupError(
+      "BACKUP_GAP",
+      `the backup in ${url} does not reach back so far: ${periodsText(named)}`,
+    );
+  const rivals = holding.length > 0 ? holding : begun.filter(({ toMs }) => toMs >= chosen.fromMs);
+  if (rivals.every((rival) => rival === chosen)) return chosen;
+  throw new BackupError(
+    "BACKUP_AMBIGUOUS",
+    `several clusters in ${url} could be meant: ${idsOf(rivals)}. Choose one with --cluster`,
+  );
+}
+
+function idsOf(clusters: readonly ClusterBackup[]): string {
+  return clusters.map(({ clusterId }) => clusterId).join(", ");
+}

@@ -1,0 +1,100 @@
+import { decode } from "@raftkv/fsm";
+import type { KeyRange, RevisionSummary } from "@raftkv/protocol/model";
+import type { Change } from "@raftkv/store";
+import type { Frame } from "raft-ts";
+import type { BackupError } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import type { Stored } from "../format/names.js";
+import { markText } from "../format/periods.js";
+import type { ClusterBackup } from "./catalog.js";
+import { entriesAfter } from "./entries.js";
+import { Replay } from "./replay.js";
+import type { Work } from "./to-point.js";
+
+const KEYS_SHOWN = 10;
+const PAGE = { maxChanges: 4_096, maxBytes: 4 * 1024 * 1024 };
+
+export interface ChangesQuery {
+  readonly range: KeyRange;
+  readonly sinceMs: number;
+  readonly isDeleted: boolean;
+}
+
+/** Replays the backup, and yields each revision that changed the range, oldest first. Gaps are reported as warnings. */
+export async function* changesIn(
+  folder: Folder,
+  { logs, periods, snapshots }: ClusterBackup,
+  query: ChangesQuery,
+  work: Work,
+): AsyncGenerator<RevisionSummary, void, void> {
+  const start = snapshots.findLast(({ timeMs }) => timeMs <= query.sinceMs) ?? snapshots[0];
+  if (start === undefined) return;
+  const later = periods.filter(({ to }) => to.index >= start.index);
+  const starts = [start, ...later.slice(1).map(({ from }) => from)];
+  const used = [...starts, ...logs.filter(({ index }) => index >= start.index)];
+  const total = used.reduce((sum, { bytes }) => sum + bytes, 0);
+  let done = 0;
+  const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
+  for (const [at, snapshot] of starts.entries()) {
+    const before = later[at - 1]?.to;
+    if (before !== undefined)
+      work.onWarning(`the changes between ${markText(before)} and ${markText(snapshot)} are missing`);
+    const replay = await Replay.from(folder, snapshot, { ...work, onBytes });
+    const damage: BackupError[] = [];
+    try {
+      const batches = entriesAfter(folder, logs, { ...replay.store.applied }, (error) => damage.push(error));
+      for await (const { frames, object } of batches) {
+        for (const run of beforeCompactions(frames)) {
+          const from = replay.store.revision + 1;
+          await replay.apply(object, run);
+          if (object.timeMs >= query.sinceMs) yield* summaries(replay, from, object, query);
+        }
+        onBytes(object.bytes);
+      }
+      if (damage[0] !== undefined && replay.index < (later[at]?.to.index ?? 0)) throw damage[0];
+    } finally {
+      await replay.close();
+    }
+  }
+}
+
+/** Splits the entries before each one that forgets history, so that the changes before it can still be read. */
+function beforeCompactions(frames: readonly Frame[]): Frame[][] {
+  const runs: Frame[][] = [[]];
+  for (const frame of frames) {
+    const kind = frame.kind === "command" ? decode(frame.body).command.kind : null;
+    if (kind === "compact" || kind === "revisionRaise") runs.push([]);
+    runs.at(-1)?.push(frame);
+  }
+  return runs;
+}
+
+async function* summaries(
+  { machine, store }: Replay,
+  fromRevision: number,
+  object: Stored,
+  { isDeleted, range: { end, start }, sinceMs }: ChangesQuery,
+): AsyncGenerator<RevisionSummary, void, void> {
+  const isWanted = ({ key, kind }: Change): boolean =>
+    (kind === "delete" || !isDeleted) &&
+    Buffer.compare(key, start) >= 0 &&
+    (end === null || Buffer.compare(key, end) < 0);
+  for (let next = Math.max(fromRevision, store.compactionFloor + 1); next <= store.revision;) {
+    const { changes, nextRevision } = await store.changes(next, PAGE);
+    next = nextRevision;
+    const revisions = new Map<number, Change[]>();
+    for (const change of changes.filter(isWanted)) {
+      const together = revisions.get(change.revision) ?? [];
+      revisions.set(change.revision, together);
+      together.push(change);
+    }
+    for (const [revision, together] of revisions) {
+      const keys = together.slice(0, KEYS_SHOWN).map(({ key }) => Buffer.from(key));
+      const originMs = object.timeMs - machine.logTimeMs;
+      const meaning = await machine.past.meaningForOwner(keys[0] as Buffer, revision, originMs);
+      const deletes = together.filter(({ kind }) => kind === "delete").length;
+      if ((meaning.timeMs ?? object.timeMs) >= sinceMs)
+        yield { revision, ...meaning, keys, puts: together.length - deletes, deletes };
+    }
+  }
+}

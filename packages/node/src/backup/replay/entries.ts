@@ -1,0 +1,65 @@
+import { frameChecksum, readFrames } from "raft-ts";
+import type { Frame } from "raft-ts";
+import { BackupError, isDamage } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import type { Stored } from "../format/names.js";
+import { inReplayOrder } from "../format/periods.js";
+
+/** A day's log has thousands of small objects, so this many are fetched ahead. */
+const READ_AHEAD = 12;
+
+export interface Batch {
+  readonly object: Stored;
+  /** The object's entries that no earlier batch had. */
+  readonly frames: readonly Frame[];
+}
+
+/**
+ * Yields the entries after a snapshot in their order, up to the first one that no intact object has.
+ * @param onDamage is told of each damaged object. Another object may still supply its entries.
+ * @throws {BackupError} BACKUP_DIVERGED if two objects differ where they overlap (B2).
+ */
+export async function* entriesAfter(
+  folder: Folder,
+  logs: readonly Stored[],
+  start: { readonly index: number; readonly term: number },
+  onDamage: (error: BackupError) => void,
+): AsyncGenerator<Batch, void, void> {
+  const objects = inReplayOrder(logs, start.index);
+  const reads = new Map<number, Promise<Buffer | Error>>();
+  /** The checksums of the last entries that were yielded, as far back as a later object can reach. */
+  let checksums: number[] = [];
+  let last = start.index;
+  for (const [at, object] of objects.entries()) {
+    if (object.first > last + 1) return;
+    for (const [ahead, { name }] of objects.slice(at, at + READ_AHEAD).entries())
+      if (!reads.has(at + ahead))
+        reads.set(
+          at + ahead,
+          folder.read(name).catch((error: Error) => error),
+        );
+    const read = await (reads.get(at) as Promise<Buffer | Error>);
+    reads.delete(at);
+    if (read instanceof Error) {
+      if (!isDamage(read)) throw read;
+      onDamage(read);
+      continue;
+    }
+    const all = readFrames(read);
+    const repeated = last + 1 - object.first;
+    checksums = checksums.slice(Math.max(0, checksums.length - repeated));
+    for (const frame of all.slice(0, repeated)) {
+      const known = checksums[checksums.length - 1 - (last - frame.index)];
+      const isOtherTerm = frame.index === start.index && frame.term !== start.term;
+      if (isOtherTerm || (known !== undefined && known !== frameChecksum(frame)))
+        throw new BackupError(
+          "BACKUP_DIVERGED",
+          `${folder.clusterId}/${object.name} holds another entry ${frame.index} than the object before it: two copies of the cluster have written here`,
+        );
+    }
+    const frames = all.slice(repeated);
+    for (const frame of frames) checksums.push(frameChecksum(frame));
+    last += frames.length;
+    yield { object, frames };
+  }
+}

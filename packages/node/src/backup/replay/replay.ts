@@ -1,0 +1,100 @@
+import { rm } from "node:fs/promises";
+import { StateMachine } from "@raftkv/fsm";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
+import type { Frame } from "raft-ts";
+import { createDirectory } from "../../data-dir/identity.js";
+import { storeBufferSizes } from "../../settings/memory-limit.js";
+import { BackupError } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import type { Stored } from "../format/names.js";
+
+/** This many entries are applied between two event-loop turns, so that a node goes on answering its probes (C5). */
+const BATCH_ENTRIES = 2_000;
+const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+/** Compacted history is only removed after a checkpoint (S4), so a long replay needs some to stay small. */
+const CHECKPOINT_BYTES = 256 * 1024 * 1024;
+
+/** The surroundings of a replay. */
+export interface Workplace {
+  /** A directory for the store. Its contents are deleted. */
+  readonly directory: string;
+  /** Is told of each object's size, once it has been used. It may throw to end the work. */
+  readonly onBytes: (bytes: number) => void;
+}
+
+/** A temporary store that starts from a snapshot of the backup, and changes only by applying entries (B8). */
+export class Replay {
+  readonly store: Store;
+  readonly machine: StateMachine;
+  readonly #directory: string;
+  #bytes = 0;
+
+  private constructor(store: Store, directory: string) {
+    this.store = store;
+    this.machine = new StateMachine(store);
+    this.#directory = directory;
+  }
+
+  static async from(folder: Folder, snapshot: Stored, { directory, onBytes }: Workplace): Promise<Replay> {
+    await rm(directory, { recursive: true, force: true });
+    createDirectory(directory);
+    const writer = await receiveSnapshot(directory);
+    try {
+      const chunks: Buffer[] = [];
+      const parser = new SnapshotFileParser(snapshot.name, { chunk: ({ bytes }) => chunks.push(bytes) });
+      for await (const part of folder.snapshotFile(snapshot)) {
+        parser.push(part);
+        for (const chunk of chunks.splice(0)) await writer.add(chunk);
+        onBytes(part.length);
+      }
+      parser.end();
+      await writer.finish();
+    } catch (error) {
+      await writer.abort();
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw code === "SNAPSHOT_DAMAGED" ? new BackupError("BACKUP_DAMAGED", message) : error;
+    }
+    await installSnapshot(directory);
+    const store = await Store.open(directory, { ...storeBufferSizes(), onFailure: () => undefined });
+    try {
+      return new Replay(store, directory);
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+  }
+
+  get index(): number {
+    return this.store.applied.index;
+  }
+
+  /**
+   * Applies entries of `object`, and stops early at `revisionMax`.
+   * @throws {BackupError} BACKUP_DIVERGED if the revision is not the one that the cluster had (B8).
+   */
+  async apply(object: Stored, frames: readonly Frame[], revisionMax = Infinity): Promise<void> {
+    const { machine, store } = this;
+    for (let at = 0; at < frames.length && store.revision < revisionMax;) {
+      // An entry makes one revision at most, so no batch passes the wanted one.
+      const batch = frames.slice(at, at + Math.min(BATCH_ENTRIES, revisionMax - store.revision));
+      at += (await machine.apply(batch, ANSWER_BYTES_MAX)).length;
+      await nextTurn();
+    }
+    if (this.index !== object.index) return;
+    if (object.revision !== 0 && object.revision !== store.revision)
+      throw new BackupError(
+        "BACKUP_DIVERGED",
+        `replaying ${object.name} gives revision ${store.revision}, but the cluster had ${object.revision}: use the raftkv version that wrote it`,
+      );
+    this.#bytes += object.bytes;
+    if (this.#bytes < CHECKPOINT_BYTES) return;
+    this.#bytes = 0;
+    await store.checkpoint(() => Promise.resolve());
+  }
+
+  async close(): Promise<void> {
+    await this.store.close();
+    await rm(this.#directory, { recursive: true, force: true });
+  }
+}

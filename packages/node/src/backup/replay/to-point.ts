@@ -1,0 +1,122 @@
+import { decode } from "@raftkv/fsm";
+import type { Frame } from "raft-ts";
+import { BackupError, isDamage } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import type { Mark, Stored } from "../format/names.js";
+import { markText, reach } from "../format/periods.js";
+import { periodsText } from "./catalog.js";
+import type { ClusterBackup, Point } from "./catalog.js";
+import { entriesAfter } from "./entries.js";
+import { Replay } from "./replay.js";
+
+export interface Work {
+  /** A directory for temporary stores. */
+  readonly directory: string;
+  /** It may throw to end the work. */
+  readonly onProgress: (bytes: number, total: number) => void;
+  readonly onWarning: (text: string) => void;
+}
+
+export interface Reached {
+  /** The caller must close it. */
+  readonly replay: Replay;
+  /** The state is the cluster's at this time, or up to one shipping period earlier. */
+  readonly timeMs: number;
+}
+
+/**
+ * Rebuilds the cluster's state at a point. A damaged snapshot is bridged by the one before it and their log.
+ * @throws {BackupError} BACKUP_GAP or BACKUP_DAMAGED with the last point before the obstacle, and any error of reading.
+ */
+export async function replayTo(
+  folder: Folder,
+  backup: ClusterBackup,
+  point: Point,
+  work: Work,
+): Promise<Reached> {
+  const isBefore = ({ revision, timeMs }: Mark): boolean =>
+    point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
+  const damage: BackupError[] = [];
+  for (const snapshot of backup.snapshots.filter(isBefore).toReversed()) {
+    const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
+    const needed = logs.slice(0, logs.findLastIndex((log) => log.revision !== 0 && isBefore(log)) + 2);
+    const total = needed.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+    let done = 0;
+    const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
+    const replay = await Replay.from(folder, snapshot, { ...work, onBytes }).catch((error: unknown) => {
+      if (!isDamage(error)) throw error;
+      damage.push(error);
+    });
+    if (replay === undefined) continue;
+    try {
+      const timeMs = await advance({ folder, backup, replay, snapshot, damage, onBytes }, point);
+      for (const { message } of damage) work.onWarning(`${message}; other objects have made up for it`);
+      return { replay, timeMs };
+    } catch (error) {
+      await replay.close();
+      throw error;
+    }
+  }
+  throw damage[0] ?? new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
+}
+
+interface Way {
+  readonly folder: Folder;
+  readonly backup: ClusterBackup;
+  readonly replay: Replay;
+  readonly snapshot: Stored;
+  readonly damage: BackupError[];
+  readonly onBytes: (bytes: number) => void;
+}
+
+/** Applies the log up to the point, and returns the time that it has reached. */
+async function advance(
+  { backup, damage, folder, onBytes, replay, snapshot }: Way,
+  point: Point,
+): Promise<number> {
+  const revision = typeof point === "number" ? point : Infinity;
+  const untilMs = point instanceof Date ? point.getTime() : Infinity;
+  let { timeMs } = snapshot;
+  if (replay.store.revision === revision) return timeMs;
+  const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
+    damage.push(error),
+  );
+  for await (const { frames, object } of batches) {
+    const count = object.timeMs <= untilMs ? frames.length : countUntil(untilMs, frames, replay);
+    await replay.apply(object, frames.slice(0, count), revision);
+    onBytes(object.bytes);
+    if (count < frames.length) return untilMs;
+    if (count > 0) timeMs = Math.min(object.timeMs, untilMs);
+    if (replay.store.revision === revision) return timeMs;
+    if (replay.store.revision > revision) break;
+  }
+  const isEnd = replay.index >= backup.highestIndex && revision === Infinity;
+  if (isEnd || timeMs >= untilMs) return timeMs;
+  const last = markText({ revision: replay.store.revision, timeMs });
+  const cause = reach(snapshot, backup.logs).index > replay.index ? damage.at(-1) : damage[0];
+  if (cause === undefined)
+    throw new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
+  throw new BackupError("BACKUP_DAMAGED", `${cause.message}; the last point before the damage is ${last}`);
+}
+
+/**
+ * Counts the next entries that were written by `untilMs`. An entry that was written while the calendar had lapsed is
+ * dated by the next agreed time, as its stamp is (B8, F16). If the entries do not include that, it counts as later.
+ */
+function countUntil(untilMs: number, frames: readonly Frame[], { machine, store }: Replay): number {
+  let { logTimeMs } = machine;
+  let { term } = store.applied;
+  let originMs = machine.calendar.isCurrent ? machine.calendar.originMs : 0;
+  const logTimes: number[] = [];
+  let count = 0;
+  for (const frame of frames) {
+    if (frame.term !== term) [term, originMs] = [frame.term, 0];
+    const decoded = frame.kind === "command" ? decode(frame.body) : null;
+    logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
+    if (decoded?.command.kind === "calendar") ({ originMs } = decoded.command);
+    logTimes.push(logTimeMs);
+    if (originMs === 0) continue;
+    for (; count < logTimes.length; count += 1) if ((logTimes[count] ?? 0) + originMs > untilMs) return count;
+  }
+  return count;
+}

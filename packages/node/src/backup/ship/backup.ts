@@ -1,0 +1,239 @@
+import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { LogCorruptError } from "raft-ts";
+import type { Serving } from "../../group/serving.js";
+import type { Logger } from "../../log-lines/logger.js";
+import type { NodeOptions } from "../../settings/options.js";
+import type { Folder } from "../format/folder.js";
+import { Backlog } from "./backlog.js";
+import { Lane } from "./lane.js";
+import type { BackupFailure } from "./lane.js";
+import { prune } from "./prune.js";
+import { Shipper } from "./shipper.js";
+import { upload } from "./upload.js";
+import { look, withLogs } from "./view.js";
+import type { View } from "./view.js";
+
+/** This many shipping periods make the period of listings and of the cluster's own entries: a minute by default. */
+const SLOW_PERIODS = 12;
+const SLOW_MS_MAX = 60_000;
+/** This many slow periods make the period of complete listings and of pruning: an hour by default. */
+const RARE_PERIODS = 60;
+/** A stopping leader waits this long for its last object. */
+const STOP_MS = 3_000;
+
+export interface BackupStatus {
+  readonly location: string;
+  /** The age of the oldest change that the backup cannot restore. A follower reports it as of its last listing. */
+  readonly lagMs: number;
+  /** The last revision that can be restored, and when it was copied. They are null while that is unknown. */
+  readonly revision: number | null;
+  readonly timeMs: number | null;
+  /** Why this member cannot read or write the backup, or null. */
+  readonly failure: BackupFailure | null;
+}
+
+export interface BackupHost {
+  readonly options: NodeOptions;
+  readonly logger: Logger;
+  readonly folder: Folder;
+  readonly serving: Serving;
+  readonly onFailed: (error: unknown) => void;
+}
+
+/**
+ * A data member's part in the continuous backup. The leader ships the log, takes snapshots and prunes. Every member
+ * lists what has been shipped, and keeps the rest of its log (B4). No write waits for any of this (B5).
+ */
+export class Backup {
+  readonly #host: BackupHost;
+  readonly #backlog = new Backlog();
+  readonly #logLane: Lane;
+  readonly #snapshotLane: Lane;
+  readonly #slowMs: number;
+  #view: View | null = null;
+  /** Null unless this member leads, and has found that the backup continues its history (B3). */
+  #shipper: Shipper | null = null;
+  /** The monotonic times at which the last listing, complete listing, shipping and pruning began. */
+  readonly #last = { look: -Infinity, wholeLook: -Infinity, ship: -Infinity, prune: -Infinity };
+  /** The end of the last attempt at a snapshot. A listing from before that time is outdated. */
+  #snapshotEndedMs = -Infinity;
+  #isHoldingLog = false;
+  #isStopping = false;
+
+  constructor(host: BackupHost) {
+    const { logger, options } = host;
+    this.#host = host;
+    this.#slowMs = Math.min(SLOW_PERIODS * options.backupEveryMs, SLOW_MS_MAX);
+    this.#logLane = new Lane(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
+    this.#snapshotLane = new Lane("taking and pruning the backup's snapshots", logger, this.#slowMs);
+  }
+
+  get status(): BackupStatus {
+    const { options, serving } = this.#host;
+    const { failure, running, startedMs } = this.#logLane;
+    const nowMs = performance.now();
+    const isStuck = running !== null && nowMs - startedMs > this.#slowMs;
+    const knownMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
+    return {
+      location: options.backupTo ?? "",
+      lagMs: Math.max(0, Math.round(knownMs - (this.#backlog.sinceMs ?? Infinity))),
+      revision: this.#view?.end?.revision ?? null,
+      timeMs: this.#view?.end?.timeMs ?? null,
+      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null),
+    };
+  }
+
+  /** Returns how far the log may be compacted, given that it could otherwise go up to `wanted` (B2, B4). */
+  compactable(wanted: number): number {
+    const limit = (this.#view?.end?.index ?? 0) - 1;
+    this.#isHoldingLog = wanted > limit;
+    return Math.min(wanted, limit);
+  }
+
+  tick(nowMs: number): void {
+    const { group, store } = this.#host.serving;
+    if (store === null || this.#isStopping) return;
+    this.#backlog.applied(store.applied.index, store.revision + group.commandsCommitted, nowMs);
+    this.#backlog.restorable(this.#view?.end?.index ?? 0);
+    const shipper = this.#shipper;
+    const isDeposed = shipper !== null && (!group.leads || shipper.term !== group.term);
+    if (this.#logLane.isFree(nowMs)) {
+      if (isDeposed) void this.#logLane.run(() => this.#resign());
+      else if (group.leads) this.#lead(nowMs);
+      else if (this.#followerMustLook(nowMs)) void this.#logLane.run(() => this.#follow());
+    }
+    if (shipper !== null && !isDeposed && this.#snapshotLane.isFree(nowMs))
+      this.#tendSnapshots(shipper, nowMs);
+  }
+
+  /** Ships once more, if this member has been shipping. Call it after the last write, and before the log closes. */
+  async stop({ isClean }: { readonly isClean: boolean }): Promise<void> {
+    this.#isStopping = true;
+    if (!isClean || this.#shipper === null) return;
+    const last = async (): Promise<void> => {
+      await this.#logLane.running;
+      await this.#logLane.run(() => this.#resign());
+      await this.#snapshotLane.running;
+    };
+    await new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, STOP_MS);
+      void last().then(() => resolve(clearTimeout(timer)));
+    });
+  }
+
+  #followerMustLook(nowMs: number): boolean {
+    const sinceMs = nowMs - this.#last.look;
+    if (this.#isHoldingLog) return sinceMs >= this.#host.options.backupEveryMs;
+    const isOpen = this.#backlog.sinceMs !== null || this.#logLane.failure !== null;
+    return sinceMs >= (isOpen ? 1 : RARE_PERIODS) * this.#slowMs;
+  }
+
+  async #follow(): Promise<void> {
+    const startMs = (this.#last.look = performance.now());
+    this.#isHoldingLog = false;
+    this.#take(await this.#look(), startMs);
+  }
+
+  #lead(nowMs: number): void {
+    const { options, serving } = this.#host;
+    if (!serving.group.isCaughtUpLeader) return;
+    const mustLook =
+      this.#shipper === null ||
+      this.#logLane.failure !== null ||
+      this.#last.look < this.#snapshotEndedMs ||
+      nowMs - this.#last.look >= this.#slowMs;
+    const shipped = this.#shipper?.shipped ?? Infinity;
+    const periodMs = this.#backlog.lastIndex > shipped ? options.backupEveryMs : this.#slowMs;
+    const mustShip = serving.group.appliedIndex > shipped && nowMs - this.#last.ship >= periodMs;
+    if (!mustLook && !mustShip) return;
+    void this.#logLane.run(async () => {
+      if (mustLook && !(await this.#confirm())) return;
+      await this.#ship();
+    });
+  }
+
+  /** Lists the backup, and returns whether this leader may continue it (B3). */
+  async #confirm(): Promise<boolean> {
+    const { folder, serving } = this.#host;
+    const startMs = performance.now();
+    const shipper = this.#shipper ?? new Shipper(folder, serving);
+    const view = await this.#look();
+    // A failure ends the shipping and the snapshots, until a later listing is adopted.
+    this.#shipper = null;
+    if (!(await shipper.adopt(view).catch(this.#orStop))) return false;
+    this.#shipper = shipper;
+    this.#take(view, startMs);
+    return true;
+  }
+
+  async #look(): Promise<View> {
+    const startMs = performance.now();
+    const isWhole = startMs - this.#last.wholeLook >= RARE_PERIODS * this.#slowMs;
+    const view = await look(this.#host.folder, isWhole ? null : this.#view);
+    if (isWhole) this.#last.wholeLook = startMs;
+    return view;
+  }
+
+  #take(view: View, startMs: number): void {
+    if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) this.#backlog.setBack();
+    this.#view = view;
+    this.#last.look = startMs;
+  }
+
+  async #ship(): Promise<void> {
+    const { store } = this.#host.serving;
+    if (store === null || (this.#shipper?.shipped ?? Infinity) >= store.applied.index) return;
+    this.#last.ship = performance.now();
+    await this.#shipper
+      ?.ship(store, (object) => (this.#view &&= withLogs(this.#view, [object])))
+      .catch(this.#orStop);
+  }
+
+  /** The successor may be stopped or lost before it has listed the backup, so the last writes are shipped here. */
+  async #resign(): Promise<void> {
+    try {
+      await this.#ship();
+    } finally {
+      this.#shipper = null;
+    }
+  }
+
+  /** A node that cannot read its own log must stop (R17). Any other failure only concerns the backup. */
+  readonly #orStop = (error: unknown): never => {
+    if (error instanceof LogCorruptError) this.#host.onFailed(error);
+    throw error;
+  };
+
+  #tendSnapshots(shipper: Shipper, nowMs: number): void {
+    const { folder, logger, options, serving } = this.#host;
+    const view = this.#view;
+    if (view === null || this.#last.look < this.#snapshotEndedMs) return;
+    const why = this.#logLane.failure === null ? shipper.whySnapshot(view, options.backupKeepMs) : null;
+    // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
+    const mayPrune = why === null || this.#snapshotLane.failure !== null;
+    const pruneMs = Math.min(RARE_PERIODS * this.#slowMs, options.backupKeepMs / 2);
+    const agreedMs = mayPrune && nowMs - this.#last.prune >= pruneMs ? serving.group.time.agreedMs() : null;
+    if (agreedMs !== null) {
+      this.#last.prune = nowMs;
+      void this.#snapshotLane.run(async () => {
+        const objects = await prune(folder, agreedMs, options.backupKeepMs);
+        if (objects > 0) logger.info({ objects }, `pruned ${objects} objects from the backup`);
+      });
+    } else if (why !== null) void this.#snapshotLane.run(() => this.#snapshot(shipper, why));
+  }
+
+  async #snapshot(shipper: Shipper, why: string): Promise<void> {
+    const { folder, logger, options, serving } = this.#host;
+    try {
+      const reader = await serving.data?.replica.openSnapshot();
+      if (reader === undefined) return;
+      const { index } = reader.position;
+      // The log is shipped meanwhile, so that the snapshot is continued as soon as it counts.
+      shipper.shipped ??= index;
+      logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${why}`);
+      await upload(folder, reader, Math.floor(serving.group.time.nowMs()), options);
+    } finally {
+      this.#snapshotEndedMs = performance.now();
+    }
+  }
+}

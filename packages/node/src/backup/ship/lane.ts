@@ -1,0 +1,53 @@
+import { performance } from "@raftkv/protocol/timers";
+import type { Logger } from "../../log-lines/logger.js";
+
+export interface BackupFailure {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** Runs one task at a time, and remembers how the last one failed. A member has two lanes (B5). */
+export class Lane {
+  failure: BackupFailure | null = null;
+  /** Is null while no task runs. It never rejects. */
+  running: Promise<void> | null = null;
+  startedMs = -Infinity;
+  readonly #doing: string;
+  readonly #logger: Logger;
+  readonly #restMs: number;
+  #restsUntilMs = -Infinity;
+
+  /** @param restMs is the pause after a failure. */
+  constructor(doing: string, logger: Logger, restMs: number) {
+    this.#doing = doing;
+    this.#logger = logger;
+    this.#restMs = restMs;
+  }
+
+  isFree(nowMs: number): boolean {
+    return this.running === null && nowMs >= this.#restsUntilMs;
+  }
+
+  run(task: () => Promise<void>): Promise<void> {
+    this.startedMs = performance.now();
+    this.running = task()
+      .then(
+        () => this.#ended(null),
+        (error: Error & { readonly code?: unknown }) => {
+          this.#restsUntilMs = performance.now() + this.#restMs;
+          const code = typeof error.code === "string" ? error.code : "INTERNAL";
+          this.#ended({ code, message: error.message });
+        },
+      )
+      .finally(() => (this.running = null));
+    return this.running;
+  }
+
+  #ended(failure: BackupFailure | null): void {
+    const before = this.failure;
+    this.failure = failure;
+    if (failure?.code === before?.code) return;
+    if (failure === null) this.#logger.info(`${this.#doing} works again`);
+    else this.#logger.error({ code: failure.code }, `${this.#doing} fails: ${failure.message}`);
+  }
+}

@@ -1,0 +1,59 @@
+// Converts between this member's log and the log objects of the backup.
+import { LogCompactedError, logIndex, readFrames } from "raft-ts";
+import type { Frame, LogWriter } from "raft-ts";
+import { FIRST_GROUP } from "../../group/open-group.js";
+import { OBJECT_BYTES } from "../format/folder.js";
+
+/** This much is read and copied in one event-loop turn (C5). */
+const READ_BYTES = 512 * 1024;
+
+export interface Entries {
+  readonly pieces: readonly Buffer[];
+  readonly bytes: number;
+  readonly last: number;
+}
+
+/** Reads one object's worth of the entries from `first` to `last`, and two at least. Returns null if they are gone. */
+export async function readEntries(log: LogWriter, first: number, last: number): Promise<Entries | null> {
+  const pieces: Buffer[] = [];
+  let [next, bytes] = [first, 0];
+  try {
+    while (next <= last && (bytes < OBJECT_BYTES || next === first + 1)) {
+      const range = { from: logIndex(next), to: logIndex(last + 1) };
+      const frames = await log.read(FIRST_GROUP, range, { maxBytes: READ_BYTES });
+      const piece = joined(frames);
+      pieces.push(piece);
+      bytes += piece.length;
+      next += frames.length;
+    }
+  } catch (error) {
+    if (error instanceof LogCompactedError) return null;
+    throw error;
+  }
+  return { pieces, bytes, last: next - 1 };
+}
+
+/** Frames that are neighbours in memory are copied together, because a copy costs more than a small frame's bytes. */
+function joined(frames: readonly Frame[]): Buffer {
+  const runs: Buffer[] = [];
+  let from = 0;
+  frames.forEach(({ end, source }, at) => {
+    const next = frames[at + 1];
+    if (next?.source === source && next.start === end) return;
+    runs.push(source.subarray((frames[from] as Frame).start, end));
+    from = at + 1;
+  });
+  return Buffer.concat(runs);
+}
+
+/** Returns the index of an entry in `object` that differs from the log's entries from `first` to `last`, or null. */
+export async function firstDifference(
+  log: LogWriter,
+  object: Buffer,
+  { first, last }: { readonly first: number; readonly last: number },
+): Promise<number | null> {
+  const theirs = readFrames(object).filter(({ index }) => index >= first && index <= last);
+  const own = await readEntries(log, theirs[0]?.index ?? 1, theirs.at(-1)?.index ?? 0);
+  const frames = own?.pieces.flatMap((piece) => readFrames(piece)) ?? [];
+  return frames.find((frame, at) => theirs[at]?.bytes.equals(frame.bytes) !== true)?.index ?? null;
+}

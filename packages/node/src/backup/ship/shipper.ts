@@ -1,0 +1,109 @@
+import type { Store } from "@raftkv/store";
+import { VERSION } from "../../base/version.js";
+import type { Serving } from "../../group/serving.js";
+import { BackupError, isDamage } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import { named, newId } from "../format/names.js";
+import type { Stored } from "../format/names.js";
+import { firstDifference, readEntries } from "./log-objects.js";
+import type { View } from "./view.js";
+
+const SNAPSHOT_EVERY_MS = 24 * 3_600_000;
+/** A smaller log is replayed in seconds, so it is no reason for a snapshot, however small the store. */
+const SNAPSHOT_AFTER_BYTES = 256 * 1024 * 1024;
+
+/** Copies the log for one term of leadership. */
+export class Shipper {
+  readonly term: number;
+  /** The last entry that is in the backup, or null until a snapshot gives the log a place to begin. */
+  shipped: number | null = null;
+  readonly #folder: Folder;
+  readonly #serving: Serving;
+  /** The last object that is known to agree with this log. */
+  #agreed: string | null = null;
+  /** The index of a damaged log object, which only a later snapshot can bridge. */
+  #damagedIndex = 0;
+
+  constructor(folder: Folder, serving: Serving) {
+    this.term = serving.group.term;
+    this.#folder = folder;
+    this.#serving = serving;
+  }
+
+  /**
+   * Continues where the backup ends. Returns false if the leadership could not be confirmed.
+   * @throws {BackupError} BACKUP_DIVERGED if the backup holds another history than this log (B3).
+   */
+  async adopt({ end, highestIndex, lastLog }: View): Promise<boolean> {
+    const { group } = this.#serving;
+    const isConfirmed = await new Promise<boolean>((resolve) =>
+      group.readByMajority({ granted: () => resolve(true), refused: () => resolve(false) }),
+    );
+    if (!isConfirmed) return false;
+    const { commitIndex } = group.status;
+    if (highestIndex > commitIndex)
+      throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
+    if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
+    if (end !== null && end.index >= this.#baseIndex) this.shipped = end.index;
+    return true;
+  }
+
+  async #compare({ index, name }: Stored): Promise<void> {
+    const { group, log } = this.#serving;
+    try {
+      const object = await this.#folder.read(name);
+      const at = await firstDifference(log, object, { first: this.#baseIndex + 1, last: group.appliedIndex });
+      if (at !== null) throw diverged(`its entry ${at} differs from the cluster's`);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.#damagedIndex = index;
+    }
+    this.#agreed = name;
+  }
+
+  /** Returns why the backup needs a snapshot, or null. */
+  whySnapshot({ end, logBytes, snapshot }: View, keepMs: number): string | null {
+    const { group } = this.#serving;
+    if (snapshot === null || end === null) return "it has none";
+    if (this.shipped === null || end.index < this.#baseIndex) return "the log that it lacks is gone";
+    if (snapshot.index < this.#damagedIndex) return "one of its objects is damaged";
+    if (snapshot.version !== VERSION) return `version ${snapshot.version} took the last one`;
+    if (logBytes > Math.max(snapshot.bytes, SNAPSHOT_AFTER_BYTES)) return "much was written since the last";
+    const isOld = Math.abs(group.time.nowMs() - snapshot.timeMs) >= Math.min(SNAPSHOT_EVERY_MS, keepMs);
+    return isOld && group.appliedIndex > snapshot.index ? "the last one is old" : null;
+  }
+
+  /** Stores the entries that have been applied so far (B1). Each object begins with the one before it (B2). */
+  async ship(store: Store, onStored: (object: Stored) => void): Promise<void> {
+    const { group, log } = this.#serving;
+    const [{ index: applied }, { revision }] = [store.applied, store];
+    const timeMs = Math.floor(group.time.nowMs());
+    while (this.shipped !== null && this.shipped < applied) {
+      const first = this.shipped === this.#baseIndex ? this.shipped + 1 : this.shipped;
+      const entries = await readEntries(log, first, applied);
+      if (entries === null) {
+        if (this.shipped < this.#baseIndex || first > this.shipped) this.shipped = null;
+        return;
+      }
+      const { bytes, last: index, pieces } = entries;
+      const facts = { index, first, revision: index === applied ? revision : 0, timeMs, bytes, id: newId() };
+      const object = named("log", facts);
+      await this.#folder.write(object.name, pieces);
+      this.shipped = index;
+      this.#agreed = object.name;
+      onStored(object);
+    }
+  }
+
+  get #baseIndex(): number {
+    return this.#serving.group.status.base.index;
+  }
+}
+
+function diverged(evidence: string): BackupError {
+  return new BackupError(
+    "BACKUP_DIVERGED",
+    `the backup holds another history of this cluster: ${evidence}. These machines, or others that write there, ` +
+      "are clones or were rolled back. Give this cluster another --backup-to",
+  );
+}

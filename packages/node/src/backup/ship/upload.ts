@@ -1,0 +1,72 @@
+import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
+import type { SnapshotReader } from "@raftkv/store";
+import { VERSION } from "../../base/version.js";
+import { Bandwidth } from "../../group/snapshot/bandwidth.js";
+import { handOut } from "../../group/snapshot/save.js";
+import type { NodeOptions } from "../../settings/options.js";
+import { BackupError } from "../errors.js";
+import { OBJECT_BYTES } from "../format/folder.js";
+import type { Folder, Manifest } from "../format/folder.js";
+import { named, newId, partName } from "../format/names.js";
+
+/** A snapshot has up to thousands of parts, so one failed request must not undo it. */
+const ATTEMPTS = 4;
+/** An open snapshot keeps the store from freeing space, so it is given up if one part takes this long. */
+const PART_MS_MAX = 10 * 60_000;
+
+/** Stores a snapshot in parts, and then the manifest that makes it count (B1). It closes `reader`. */
+export async function upload(
+  folder: Folder,
+  reader: SnapshotReader,
+  timeMs: number,
+  { backupEveryMs, name: node, snapshotBytesPerSecond }: NodeOptions,
+): Promise<void> {
+  const { index, revision } = reader.position;
+  const facts = { index, first: index, revision, timeMs, id: newId() };
+  const parts: string[] = [];
+  let pieces: Uint8Array[] = [];
+  let [bytes, storedBytes] = [0, 0];
+  const write = async (name: string, body: readonly Uint8Array[]): Promise<void> => {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await folder.write(name, body);
+      } catch (error) {
+        if (attempt === ATTEMPTS || (error as BackupError).code !== "BACKUP_UNAVAILABLE") throw error;
+        await delay(backupEveryMs, { ref: false });
+      }
+    }
+  };
+  const storePart = async (): Promise<void> => {
+    const name = partName(facts, parts.length + 1);
+    parts.push(name);
+    let isGivenUp = false;
+    const giveUp = (): void => {
+      isGivenUp = true;
+      reader.close().catch(() => undefined);
+    };
+    const timer = setTimeout(giveUp, PART_MS_MAX).unref();
+    await write(name, pieces).finally(() => clearTimeout(timer));
+    if (isGivenUp) throw new BackupError("BACKUP_UNAVAILABLE", `storing ${name} took too long`);
+    [pieces, storedBytes] = [[], bytes];
+  };
+  const about = {
+    clusterId: folder.clusterId,
+    node,
+    version: VERSION,
+    savedAt: new Date(timeMs).toISOString(),
+  };
+  try {
+    await handOut({ about, reader, bandwidth: new Bandwidth(snapshotBytesPerSecond) }, async (piece) => {
+      if (bytes - storedBytes >= OBJECT_BYTES) await storePart();
+      pieces.push(piece);
+      bytes += piece.length;
+    });
+    await storePart();
+  } catch (error) {
+    // The parts would keep a full location full. If they cannot be removed now, pruning removes them later.
+    await folder.remove(parts).catch(() => undefined);
+    throw error;
+  }
+  const manifest: Manifest = { parts: parts.length, version: VERSION };
+  await write(named("snapshots", { ...facts, bytes }).name, [Buffer.from(JSON.stringify(manifest))]);
+}

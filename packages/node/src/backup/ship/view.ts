@@ -1,0 +1,48 @@
+import { isDamage } from "../errors.js";
+import type { Folder } from "../format/folder.js";
+import type { Mark, Stored } from "../format/names.js";
+import { reach } from "../format/periods.js";
+
+/** What a member knows of its cluster's backup, from the newest snapshot on. */
+export interface View {
+  /** Null if there is no snapshot, or if the newest one's manifest is damaged. */
+  readonly snapshot: (Stored & { readonly version: string }) | null;
+  /** The last point that can be restored from that snapshot. */
+  readonly end: Mark | null;
+  /** The size of the log objects since that snapshot. */
+  readonly logBytes: number;
+  /** The log object with the highest index, which may lie beyond a gap. */
+  readonly lastLog: Stored | null;
+  readonly highestIndex: number;
+}
+
+/** Lists the backup. While the objects that `known` relies on are still there, only newer ones are listed. */
+export async function look(folder: Folder, known: View | null): Promise<View> {
+  const newest = (await folder.list("snapshots")).at(-1) ?? null;
+  if (known !== null && known.end !== null && known.snapshot?.name === newest?.name) {
+    const { index } = known.end;
+    const logs = await folder.list("log", index);
+    if (index === newest?.index || logs[0]?.index === index) return withLogs(known, logs);
+  }
+  // Reading the manifest also proves that this member has the key.
+  const manifest = await (newest === null ? null : folder.manifest(newest))?.catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+  });
+  const snapshot =
+    newest === null || manifest === undefined ? null : { ...newest, version: manifest.version };
+  const highestIndex = newest?.index ?? 0;
+  const begun = { snapshot, end: snapshot, logBytes: 0, lastLog: null, highestIndex };
+  return withLogs(begun, await folder.list("log", highestIndex));
+}
+
+export function withLogs(view: View, logs: readonly Stored[]): View {
+  const added = logs.filter(({ index }) => index > view.highestIndex);
+  const lastLog = added.at(-1) ?? view.lastLog;
+  return {
+    snapshot: view.snapshot,
+    end: view.end && reach(view.end, logs),
+    logBytes: added.reduce((sum, { bytes }) => sum + bytes, view.logBytes),
+    lastLog,
+    highestIndex: lastLog?.index ?? view.highestIndex,
+  };
+}

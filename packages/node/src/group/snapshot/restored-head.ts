@@ -1,0 +1,42 @@
+// Turns a snapshot's checkpoint into the first one of a restored cluster (R23).
+import { createHash } from "node:crypto";
+import { withExpiryHeld } from "@raftkv/fsm";
+import type { Checkpoint } from "@raftkv/store";
+import { ConfigurationError } from "../../settings/settings.js";
+import { FIRST_GROUP } from "../open-group.js";
+
+/** The highest revision after `bumpRevision`. It leaves half of the safe integers for the new cluster's writes. */
+const REVISION_MAX = 2 ** 52;
+
+/**
+ * Returns the new cluster's initial checkpoint. Leases and their keys are kept, and the first log entry resets each
+ * lease to its full TTL (F5). Sessions are dropped, because their clients may have seen writes that the snapshot lacks.
+ */
+export async function changedHead(
+  head: Checkpoint,
+  way: { readonly bumpRevision: number; readonly markCompacted: boolean; readonly holdExpiry?: boolean },
+): Promise<Checkpoint> {
+  const { bumpRevision, holdExpiry, markCompacted } = way;
+  const revision = head.revision + bumpRevision;
+  if (revision > REVISION_MAX)
+    throw new ConfigurationError(
+      "--bump-revision",
+      String(bumpRevision),
+      `at most ${REVISION_MAX - head.revision}`,
+    );
+  const state = new Map(holdExpiry === true ? await withExpiryHeld(head.state, FIRST_GROUP) : head.state);
+  state.delete("sessions");
+  state.delete("session-owners");
+  return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
+}
+
+/** Stands in for a snapshot's digest, because two replays of a backup have the same state but not the same bytes. */
+export function replayedDigest(clusterId: string, { index, term }: Checkpoint): Buffer {
+  return Buffer.from(`${clusterId} ${index} ${term} `);
+}
+
+/** Returns `Restored.source`. It covers the restore options, because different options produce different replicas. */
+export function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
+  const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
+  return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);
+}

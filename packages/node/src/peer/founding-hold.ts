@@ -1,0 +1,29 @@
+import type { PeerIdentity } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
+import type { NodeRecord } from "../data-dir/identity.js";
+
+/** A held node refuses the other founders, who call again within 1.5 s. Older news than this may be outdated. */
+const HEARD_MS = 5_000;
+
+/** Keeps an empty node from founding a cluster while a backup may exist, and notes who else has no cluster (B10). */
+export class FoundingHold {
+  /** Why the node neither forms a cluster nor confirms a founder, or null if it is free to. */
+  reason: string | null = null;
+  /** When each peer last said that it has no cluster, by name. It is null for a peer that has one. */
+  readonly #emptyMs = new Map<string, number | null>();
+
+  get seesCluster(): boolean {
+    return [...this.#emptyMs.values()].includes(null);
+  }
+
+  met({ clusterId, name }: PeerIdentity): void {
+    if (this.reason !== null) this.#emptyMs.set(name, clusterId === null ? performance.now() : null);
+  }
+
+  /** Returns the other listed members that have not said lately that they have no cluster (B11). */
+  unheard({ members, name: own }: NodeRecord): string[] {
+    const isHeard = (name: string): boolean =>
+      performance.now() - (this.#emptyMs.get(name) ?? -Infinity) < HEARD_MS;
+    return members.map(({ name }) => name).filter((name) => name !== own && !isHeard(name));
+  }
+}

@@ -1,0 +1,48 @@
+import { KEY_FILE_ALLOWED, keyFileOf, readBackupKeys } from "./backup-keys.js";
+import { locationOf } from "./backup-location.js";
+import { ConfigurationError, flagOf } from "./settings.js";
+import type { Settings } from "./settings.js";
+
+export interface BackupOptions {
+  /** The directory or `s3://` URL to which the leader copies the log and snapshots. */
+  readonly backupTo?: string;
+  /** The absolute path of the keys that encrypt the backup. `backupTo` needs it. */
+  readonly backupKeyFile?: string;
+  /** Whether empty founders restore the backup at `backupTo` by themselves. It needs `auto`. */
+  readonly autoRestore?: boolean;
+}
+
+export function readBackupOptions(
+  settings: Settings,
+  { auto, clusterId }: { readonly auto?: boolean; readonly clusterId?: string },
+  dataDir: string,
+): BackupOptions {
+  const [location, keyFile] = [settings.given("backupTo"), settings.given("backupKeyFile")];
+  const autoRestore = settings.isOn("autoRestore");
+  const refusal = (allowed: string): Error =>
+    new ConfigurationError(settings.nameOf("autoRestore"), "true", allowed);
+  if (location === null) {
+    if (autoRestore) throw refusal("given together with --backup-to");
+    // The backup commands read RAFTKV_BACKUP_KEY_FILE too, so only a flag or a settings file shows a forgotten location.
+    const stray = (["backupKeyFile", "backupEveryMs", "backupKeepMs"] as const)
+      .flatMap((option) => settings.given(option) ?? [])
+      .find(({ setting }) => !setting.startsWith("RAFTKV_"));
+    if (stray === undefined) return {};
+    throw new ConfigurationError(flagOf("backupTo"), null, `without it, ${stray.setting} backs nothing up`);
+  }
+  const around = { env: settings.environment };
+  const backupTo = locationOf(location, around);
+  if (`${backupTo}/`.startsWith(`${dataDir}/`))
+    throw new ConfigurationError(
+      location.setting,
+      backupTo,
+      "outside the data directory, and on other disks",
+    );
+  if (keyFile === null) throw new ConfigurationError(flagOf("backupKeyFile"), null, KEY_FILE_ALLOWED);
+  const backupKeyFile = keyFileOf(keyFile, around);
+  readBackupKeys(backupKeyFile, keyFile.setting);
+  if (autoRestore && auto !== true) throw refusal("given together with --auto");
+  if (autoRestore && clusterId !== undefined)
+    throw refusal("given without --cluster-id, because a restored cluster has a new id");
+  return { backupTo, backupKeyFile, autoRestore };
+}

@@ -1,0 +1,19 @@
+import { HOUR_MS } from "./knob.js";
+import type { Knob } from "./knob.js";
+
+export const BACKUP_KNOBS = {
+  backupEveryMs: {
+    default: 5_000,
+    min: 50,
+    max: 60_000,
+    unit: "ms",
+    description: "with --backup-to: how often the leader copies new writes",
+  },
+  backupKeepMs: {
+    default: 7 * 24 * HOUR_MS,
+    min: 1_000,
+    max: 36_500 * 24 * HOUR_MS,
+    unit: "ms",
+    description: "with --backup-to: how far back every moment can be restored",
+  },
+} as const satisfies Readonly<Record<string, Knob>>;
