@@ -32,7 +32,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "withStamps = false",
   ]),
   mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", [
-    "if (!maySee)",
+    "if (!maySee && viewer.isOwner !== true)",
     "if (!maySee && user === 0)",
   ]),
 ];
