@@ -12,3 +12,4 @@ export { fetchSnapshot } from "./backup/replay/fetch.js";
 export type { Fetched } from "./backup/replay/fetch.js";
 export type { Work } from "./backup/replay/to-point.js";
 export { verify as verifyBackup } from "./backup/replay/verify.js";
+export { Replay } from "./backup/replay/replay.js";

@@ -9,6 +9,10 @@ import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { contentsOf } from "../export/export-format.js";
 import { whatWasMissed } from "../export/missed-keys.js";
+import type { Exported } from "../export/missed-keys.js";
+import type { ExportSource } from "../export/export-source.js";
+import { backupOptions, withStoreOf } from "../input/backup-source.js";
+import type { BackupArguments } from "../input/backup-source.js";
 import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
@@ -17,55 +21,83 @@ import { demandReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "../export/chunks.js";
-import { clusterOptions, encodingOption } from "../input/shared-options.js";
+import type { Span } from "../export/chunks.js";
+import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
-interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments {
+interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments {
   readonly key: string | undefined;
+  readonly snapshot: string | undefined;
 }
 
 const SHOWN_FROM_KEYS = 10_000;
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
-  const { key } = argv;
+  const { key, snapshot } = argv;
   if (key === undefined && (argv.prefix || argv.fromKey))
     throw usageError("KEY is missing: --prefix and --from-key require it");
-  const keys = key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key });
+  if (snapshot === undefined && (argv.backupKeyFile ?? argv.cluster) !== undefined)
+    throw usageError("--backup-key-file and --cluster need --snapshot with the backup's location");
+  const span = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
   const point = readPointOf(argv);
+  demandReader(context);
+  const { clusterSource, snapshotSource } = await import("../export/export-source.js");
+  if (snapshot !== undefined)
+    return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) => {
+      const source = await snapshotSource(replay, span);
+      const has = async (keys: Span): Promise<boolean> => ((await source.page(keys))?.entries.length ?? 0) > 0;
+      return write(context, argv, { source, span, has, asked: 0, warnings: [] });
+    });
+  return withClient(context, argv, async (client, timeoutMs) => {
+    const asked = await revisionOf(context, client, point);
+    const warnings: string[] = [];
+    const source = await clusterSource(client, span, { asked, timeoutMs, warn: (text) => warnings.push(text) });
+    const has = (keys: Span, revision: number): Promise<boolean> =>
+      client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
+        ({ entries }) => entries.length > 0,
+        // The export is complete, so a hint that the user may not read must not fail it.
+        () => false,
+      );
+    return write(context, argv, { source, span, has, asked, warnings });
+  });
+}
+
+interface Opened extends Pick<Exported, "span" | "asked"> {
+  readonly source: ExportSource;
+  readonly has: Parameters<typeof whatWasMissed>[0];
+  readonly warnings: string[];
+}
+
+async function write(context: Context, argv: ExportArguments, opened: Opened): Promise<ExitCode> {
+  const { asked, has, source, span, warnings } = opened;
   // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
     shownFrom: SHOWN_FROM_KEYS,
     format: (total) => `exporting {bar} {percentage}% of ${total} keys`,
   });
-  demandReader(context);
-  const done = await withClient(context, argv, async (client, timeoutMs) => {
-    const { ExportLines } = await import("../export/export-lines.js");
-    const asked = await revisionOf(context, client, point);
-    const lines = new ExportLines(client, timeoutMs);
-    try {
-      for await (const text of lines.pages(spanOf(keys), asked)) {
-        await sayChunk(context, text);
-        progress.at(lines.counts.keys + lines.counts.records, lines.total);
-      }
-    } finally {
-      progress.end();
+  const { ExportLines } = await import("../export/export-lines.js");
+  const lines = new ExportLines(source);
+  const { counts } = lines;
+  try {
+    for await (const text of lines.pages(span)) {
+      await sayChunk(context, text);
+      progress.at(counts.keys + counts.records, lines.total);
     }
-    const missed = await whatWasMissed(client, {
-      span: spanOf(keys),
-      key: key === undefined ? null : argumentBytes("KEY", key, argv.keyEncoding),
-      isSingleKey: !argv.prefix && !argv.fromKey && argv.end === undefined,
-      isEmpty: lines.counts.keys + lines.counts.streams === 0,
-      asked,
-    });
-    if (missed !== null) lines.warnings.push(missed);
-    return lines;
+  } finally {
+    progress.end();
+  }
+  const missed = await whatWasMissed(has, {
+    span,
+    key: argv.key === undefined ? null : argumentBytes("KEY", argv.key, argv.keyEncoding),
+    isSingleKey: !argv.prefix && !argv.fromKey && argv.end === undefined,
+    isEmpty: counts.keys + counts.streams === 0,
+    asked,
   });
-  if (done.withLease > 0 && done.withLease === done.counts.keys)
-    done.warnings.push("every exported key has a lease, and an import skips such keys");
-  for (const text of done.warnings) context.err.write(`warning: ${text}\n`);
-  const { leftOut } = done.counts;
-  if (leftOut > 0)
-    context.err.write(`warning: left out ${counted(leftOut, "chunk")} whose stream has been deleted\n`);
-  context.err.write(`exported ${contentsOf(done.counts)} at revision ${done.revision}\n`);
+  if (missed !== null) warnings.push(missed);
+  if (lines.withLease > 0 && lines.withLease === counts.keys)
+    warnings.push("every exported key has a lease, and an import skips such keys");
+  if (counts.leftOut > 0) warnings.push(`left out ${counted(counts.leftOut, "chunk")} whose stream has been deleted`);
+  for (const text of warnings) context.err.write(`warning: ${text}\n`);
+  context.err.write(`exported ${contentsOf(counts)} at revision ${source.revision}\n`);
   return EXIT.done;
 }
 
@@ -74,7 +106,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.usage,
     heading.describe,
     (command) =>
-      readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page")))
+      backupOptions(readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page"))))
+        .option("snapshot", textOption("read this snapshot file or backup location, not the cluster"))
         .positional("key", {
           type: "string",
           describe: "a key, or the start of a range; omit it for all keys",
@@ -86,7 +119,8 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "skips keys that have a lease.",
         )
         .example("$0 export > all.jsonl", "export all keys, without blocking writes")
-        .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix"),
+        .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix")
+        .example("$0 export --snapshot shop.snap orders/17 | $0 import --if-absent", "bring one key back from a backup"),
     chosen.runs(run),
   );
 }

@@ -1,5 +1,7 @@
 import type { Argv } from "yargs";
 import type { Chosen } from "../base/context.js";
+import { readPointOptions } from "../connect/read-point.js";
+import { backupOptions } from "../input/backup-source.js";
 import {
   endpointOptions,
   flagOption,
@@ -67,10 +69,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "restore <file>",
-      "create a new cluster from a snapshot file",
+      "create a new cluster from a snapshot file or a continuous backup",
       (command) =>
-        command
-          .positional("file", fileOption)
+        readPointOptions(backupOptions(command), "restore a continuous backup to")
+          .positional("file", { ...fileOption, describe: `${fileOption.describe}; or the location of --backup-to` })
           .option(
             "config",
             textOption("restore the stopped node that has this settings file, in its data directory"),
@@ -86,7 +88,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             "bump-revision",
             textOption(
               "advance the revision by this amount, so that fencing tokens keep rising",
-              "0, or 100000000000 with --config",
+              "0; 100000000000 with --config; from a location, beyond all its revisions",
             ),
           )
           .option("mark-compacted", flagOption("make reads and watches of older revisions fail"))
@@ -103,6 +105,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example(
             "$0 snapshot restore backup.snap --config /etc/raftkv/n1.yaml",
             "run on n1's machine, and likewise on the others",
+          )
+          .example(
+            "$0 snapshot restore s3://acme-backups/shop --config /etc/raftkv/n1.yaml --at 2026-01-31T09:41Z",
+            "the same, from a moment of the continuous backup",
           )
           .example(
             "$0 snapshot restore backup.snap --dir restored",

@@ -27,7 +27,7 @@ export function isIn({ start, end }: Span, key: Uint8Array): boolean {
   return Buffer.compare(key, start) >= 0 && (end === null || Buffer.compare(key, end) < 0);
 }
 
-function overlap(one: Span, other: Span): Span | null {
+export function overlap(one: Span, other: Span): Span | null {
   const start = Buffer.compare(one.start, other.start) > 0 ? one.start : other.start;
   const end =
     one.end === null || (other.end !== null && Buffer.compare(other.end, one.end) < 0) ? other.end : one.end;

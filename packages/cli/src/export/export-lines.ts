@@ -1,57 +1,40 @@
 import { recordsOfKey, streamOfKey } from "@raftkv/client";
-import type { Client, KeyValue, StreamInfo } from "@raftkv/client";
-import { chunksOf, countOrdinary, streamsIn } from "./chunks.js";
+import { chunksOf } from "./chunks.js";
 import type { Span } from "./chunks.js";
 import { endLine, entryLine, headLine } from "./export-format.js";
-import { Lifetimes } from "./lifetimes.js";
+import type { ExportSource, SourceKey, SourceStream } from "./export-source.js";
 import { recordLine, streamLine } from "./stream-lines.js";
-
-const PAGE_KEYS = 1000;
 
 type Chunks = ReturnType<typeof chunksOf>;
 
 /** Produces the export of a key span at one revision, including the streams whose names are in the span. */
 export class ExportLines {
-  revision = 0;
   /** The expected number of keys and records, for the progress bar. */
   total = 0;
   readonly counts = { keys: 0, streams: 0, records: 0, leftOut: 0 };
   /** The number of keys with a lease, which an import skips. */
   withLease = 0;
-  readonly warnings: string[] = [];
-  readonly #client: Client;
-  readonly #timeoutMs: number;
+  readonly #source: ExportSource;
   /** The streams, keyed by their names in Latin-1. `isBegun` is set once the stream's own line is written. */
-  readonly #streams = new Map<string, { readonly info: StreamInfo<Uint8Array>; isBegun: boolean }>();
+  readonly #streams = new Map<string, { readonly info: SourceStream; isBegun: boolean }>();
 
-  constructor(client: Client, timeoutMs: number) {
-    this.#client = client;
-    this.#timeoutMs = timeoutMs;
+  constructor(source: ExportSource) {
+    this.#source = source;
   }
 
-  /** Yields the export one page at a time. @param asked the revision to export, or 0 for the current one. */
-  async *pages(span: Span, asked: number): AsyncGenerator<string, void, undefined> {
-    const [client, timeoutMs] = [this.#client, this.#timeoutMs];
-    const lifetimes = await Lifetimes.read(client, span, {
-      asked,
-      timeoutMs,
-      warn: (text) => this.warnings.push(text),
-    });
-    const { revision } = lifetimes;
-    // The streams are listed after the revision is chosen, so that none is missed.
-    const streams = await streamsIn(client, span, { timeoutMs });
+  /** Yields the export one page at a time. */
+  async *pages(span: Span): AsyncGenerator<string, void, undefined> {
+    const { hasLifetimes, keys, revision, streams } = this.#source;
     for (const info of streams) this.#streams.set(nameOf(info.name), { info, isBegun: false });
-    const keys = await countOrdinary(client, span, streams, { revision, timeoutMs });
-    this.revision = revision;
     this.total = streams.reduce((sum, { first, next }) => sum + next - first, keys);
-    let text = headLine(revision, keys, streams.length > 0 || !lifetimes.isEmpty);
+    let text = headLine(revision, keys, streams.length > 0 || hasLifetimes);
     // The keys come first, so that an import has written a consumer's position before the consumer sees any record.
     const pastChunks = (key: Buffer) => {
       const info = this.#streamOf(key)?.info;
       return info === undefined ? null : chunksOf(info.name).end;
     };
     for await (const entries of this.#read(span, pastChunks)) {
-      for (const kv of entries) text += this.#keyLine(kv, lifetimes);
+      for (const kv of entries) text += this.#keyLine(kv);
       yield text;
       text = "";
     }
@@ -71,11 +54,8 @@ export class ExportLines {
 
   /** Reads a span page by page. `skipTo` may name a later key to go on at, given the last key of a page. */
   async *#read(span: Span, skipTo: (last: Buffer) => Buffer | null) {
-    const options = { revision: this.revision, limit: PAGE_KEYS, timeoutMs: this.#timeoutMs };
     for (let { start } = span; span.end === null || Buffer.compare(start, span.end) < 0;) {
-      // Only the first page is taken, because a node may end it early to keep its reply small.
-      const page = (await this.#client.rangePages<Uint8Array>({ start, end: span.end }, options).next())
-        .value;
+      const page = await this.#source.page({ start, end: span.end });
       const last = page?.entries.at(-1);
       if (page === undefined || last === undefined) return;
       yield page.entries;
@@ -91,7 +71,7 @@ export class ExportLines {
   }
 
   /** Returns the line of an ordinary key, and nothing for a chunk, a key that holds a stream's records. */
-  #keyLine(kv: KeyValue<Uint8Array>, lifetimes: Lifetimes): string {
+  #keyLine(kv: SourceKey): string {
     if (this.#streamOf(kv.key) !== undefined) return "";
     // A chunk of an unknown stream is not exported: the stream was deleted, and its chunks have not been removed yet.
     // The header has already counted it as a key, so the end line corrects that count with `leftOut`.
@@ -101,11 +81,11 @@ export class ExportLines {
     }
     this.counts.keys += 1;
     if (kv.lease !== 0) this.withLease += 1;
-    return entryLine(kv, lifetimes.remainingMs(kv));
+    return entryLine(kv, this.#source.remainingMs(kv));
   }
 
   /** Returns the record lines of a chunk, and nothing for any other key. */
-  #chunkLines(kv: KeyValue<Uint8Array>): string {
+  #chunkLines(kv: SourceKey): string {
     const stream = this.#streamOf(kv.key);
     if (stream === undefined) return "";
     const kept = recordsOfKey(kv)?.filter(({ seq }) => seq >= stream.info.first) ?? [];
@@ -114,7 +94,7 @@ export class ExportLines {
     return this.#begin(stream, kept[0].seq) + kept.map(recordLine).join("");
   }
 
-  #begin(stream: { readonly info: StreamInfo<Uint8Array>; isBegun: boolean }, first: number): string {
+  #begin(stream: { readonly info: SourceStream; isBegun: boolean }, first: number): string {
     if (stream.isBegun) return "";
     stream.isBegun = true;
     this.counts.streams += 1;

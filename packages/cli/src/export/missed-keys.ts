@@ -1,4 +1,3 @@
-import type { Client } from "@raftkv/client";
 import { spanOf } from "./chunks.js";
 import type { Span } from "./chunks.js";
 import { quoted } from "./naming.js";
@@ -17,14 +16,11 @@ export interface Exported {
 const FILE_NAME = /^-$|^\/dev\/|\.(?:jsonl?|ndjson|gz|txt|snap|bak|dump)$/i;
 
 /** Returns a warning if the export lacks what was evidently meant, with the likely cause. Otherwise returns null. */
-export async function whatWasMissed(client: Client, exported: Exported): Promise<string | null> {
+export async function whatWasMissed(
+  has: (keys: Span, revision: number) => Promise<boolean>,
+  exported: Exported,
+): Promise<string | null> {
   const { asked, isEmpty, isSingleKey, key, span } = exported;
-  const has = (keys: Span, revision: number): Promise<boolean> =>
-    client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
-      ({ entries }) => entries.length > 0,
-      // The export is complete, so a hint that the user may not read must not fail it.
-      () => false,
-    );
   const text = key?.toString("latin1") ?? "";
   if (key !== null && isSingleKey && (isEmpty || text.endsWith("/"))) {
     const longer = { start: Buffer.concat([key, Buffer.of(0)]), end: spanOf({ prefix: key }).end };

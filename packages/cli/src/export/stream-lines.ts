@@ -1,4 +1,5 @@
 import type { RecordHeaders, StreamInfo, StreamRecord } from "@raftkv/client";
+import type { SourceStream } from "./export-source.js";
 import { badLine, bytesIn, countIn, field } from "./line-fields.js";
 import type { Fields } from "./line-fields.js";
 
@@ -28,7 +29,7 @@ export interface RecordLine {
   readonly body: Buffer;
 }
 
-export function streamLine(info: StreamInfo<Uint8Array>, first: number): string {
+export function streamLine(info: SourceStream, first: number): string {
   const set = [...LIMITS, "requireFence", "fence"] as const;
   const settings = Object.fromEntries(set.filter((name) => info[name]).map((name) => [name, info[name]]));
   return `${JSON.stringify({ ...field("stream", info.name), first, ...settings })}\n`;

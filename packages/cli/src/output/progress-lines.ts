@@ -41,3 +41,14 @@ export class Progress {
     this.#bar.end();
   }
 }
+
+const MIB = 1024 * 1024;
+const SHOWN_FROM_BYTES = 64 * MIB;
+
+export function bytesProgress(context: Output, doing: string): Progress {
+  return new Progress(context.err, {
+    shownFrom: SHOWN_FROM_BYTES,
+    format: (total) => `${doing} {bar} {percentage}% of ${Math.round(total / MIB)} MiB`,
+    line: (percent) => `${doing}: ${percent}%`,
+  });
+}

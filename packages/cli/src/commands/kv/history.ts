@@ -40,7 +40,7 @@ const OWN_AUTHORS = {
   hidden: "(another user)",
 };
 
-function authorText(author: Author | null): string | null {
+export function authorText(author: Author | null): string | null {
   if (author === null) return null;
   if (author.kind !== "client") return OWN_AUTHORS[author.kind];
   const client = [author.client, author.address].filter(Boolean).join(", ") || "unknown client";
@@ -58,7 +58,7 @@ export function someKeys(keys: readonly Uint8Array[], count: number, encoding: E
   return [...named, ...(count > named.length ? ["…"] : [])].join(", ");
 }
 
-function changeText({ deletes, keys, puts }: Entry, encoding: Encoding): string {
+export function changeText({ deletes, keys, puts }: Pick<Entry, "deletes" | "keys" | "puts">, encoding: Encoding): string {
   const named = someKeys(keys, puts + deletes, encoding);
   if (puts + deletes === 1) return `${puts === 1 ? "put" : "deleted"} ${named}`;
   const parts = [

@@ -6,18 +6,7 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withSnapshotFile } from "../../input/snapshot-file.js";
 import { say, sayJson } from "../../output/output.js";
-import { Progress } from "../../output/progress-lines.js";
-
-const MIB = 1024 * 1024;
-const SHOWN_FROM_BYTES = 64 * MIB;
-
-export function fileProgress(context: Context, doing: string): Progress {
-  return new Progress(context.err, {
-    shownFrom: SHOWN_FROM_BYTES,
-    format: (total) => `${doing} {bar} {percentage}% of ${Math.round(total / MIB)} MiB`,
-    line: (percent) => `${doing}: ${percent}%`,
-  });
-}
+import { bytesProgress } from "../../output/progress-lines.js";
 
 /** Gives a SNAPSHOT_DAMAGED error exit code 1 (a negative answer) and adds its details for `--json`. */
 export function asDamageError(error: unknown): Error {
@@ -37,7 +26,7 @@ export async function inspect(
 ): Promise<ExitCode> {
   const { file, ...inspection } = await withSnapshotFile(context, argv.file, async (path, isCopy) => {
     const { inspectSnapshot } = await import("@raftkv/node");
-    const progress = fileProgress(context, "reading");
+    const progress = bytesProgress(context, "reading");
     try {
       const found = await inspectSnapshot(path, (bytes, total) => progress.at(bytes, total));
       return { file: isCopy ? unescapeText(argv.file) : path, ...found };

@@ -22,7 +22,21 @@ export interface NodeRestore {
   readonly notes: readonly string[];
 }
 
-/** Implements `snapshot restore --config`. The flags override the settings, as they do for `node start`. */
+/** The flags override the settings, as they do for `node start`. */
+async function readSettings(context: Context, config: string, overrides: Overrides) {
+  const path = fileArgument(context, "--config", unescapeText(config));
+  const given = Object.entries(overrides).map(([key, text]) => [key, text && unescapeText(text)] as const);
+  const options = await withNodeErrors(async () =>
+    parseNodeOptions({ config: path, ...Object.fromEntries(given) }, context.env),
+  );
+  return { path, options };
+}
+
+export async function keyFileInSettings(context: Context, config: string, overrides: Overrides): Promise<string | undefined> {
+  return (await readSettings(context, config, overrides)).options.backupKeyFile;
+}
+
+/** Implements `snapshot restore --config`. */
 export async function restoreWithSettings(
   context: Context,
   config: string,
@@ -30,11 +44,7 @@ export async function restoreWithSettings(
   restore: Omit<RestoreOptions, "members" | "targets">,
 ): Promise<NodeRestore> {
   const { membersToRestore, restoreNode } = await import("@raftkv/node/internal");
-  const path = fileArgument(context, "--config", unescapeText(config));
-  const given = Object.entries(overrides).map(([key, text]) => [key, text && unescapeText(text)] as const);
-  const options = await withNodeErrors(async () =>
-    parseNodeOptions({ config: path, ...Object.fromEntries(given) }, context.env),
-  );
+  const { options, path } = await readSettings(context, config, overrides);
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
   const restored = await restoreNode(options, { ...restore, members }).catch(

@@ -17,11 +17,15 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { shellWord } from "../../output/shell-word.js";
-import { withSnapshotFile } from "../../input/snapshot-file.js";
-import { asDamageError, fileProgress } from "./inspect.js";
-import { BUMP_REVISION, restoreWithSettings } from "./restore-node.js";
+import { readPointOf } from "../../connect/read-point.js";
+import type { ReadPointArguments } from "../../connect/read-point.js";
+import { isLocation, withSnapshotOf } from "../../input/backup-source.js";
+import type { BackupArguments } from "../../input/backup-source.js";
+import { bytesProgress } from "../../output/progress-lines.js";
+import { asDamageError } from "./inspect.js";
+import { BUMP_REVISION, keyFileInSettings, restoreWithSettings } from "./restore-node.js";
 
-export interface RestoreArguments {
+export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly file: string;
   readonly config: string | undefined;
   readonly dir: string | undefined;
@@ -43,7 +47,10 @@ interface Where {
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
 }
 
-export function restore(context: Context, argv: RestoreArguments): Promise<ExitCode> {
+export function restore(context: Context, given: RestoreArguments): Promise<ExitCode> {
+  // A time such as "10m" would mean another moment on each member, so it is fixed here and printed for the others.
+  const point = readPointOf(given);
+  const argv = { ...given, at: point instanceof Date ? point.toISOString() : undefined };
   const { config, dataDir, initialCluster, name } = argv;
   if (config !== undefined) return restoreNode(context, argv, config);
   if (name === undefined && dataDir === undefined && initialCluster === undefined)
@@ -61,7 +68,9 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
 async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
-  const { dataDir, members, name, notes, restored } = await withOptions(context, argv, (options) =>
+  const needsKey = argv.backupKeyFile === undefined && isLocation(context, argv.file);
+  const backupKeyFile = needsKey ? await keyFileInSettings(context, config, overrides) : argv.backupKeyFile;
+  const { dataDir, members, name, notes, restored } = await withOptions(context, { ...argv, backupKeyFile }, (options) =>
     restoreWithSettings(context, config, overrides, options),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
@@ -69,7 +78,7 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
     `restored ${name} in ${dataDir}`,
     others.length === 0
       ? `${name} is its only member. Start it.`
-      : `Do the same for ${others.join(", ")}, with the same file and options. Then start them all.`,
+      : `Do the same for ${others.join(", ")}, with ${sameOptions(argv)}. Then start them all.`,
   ]);
   for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
   return EXIT.done;
@@ -92,7 +101,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   const restored = await withOptions(context, argv, (options) => run({ ...options, members, targets }));
   tell(context, argv, restored, path, [
     `restored ${own} in ${path}`,
-    `Do the same for each member (${members.map((member) => member.name).join(", ")}), with the same file and options. ` +
+    `Do the same for each member (${members.map((member) => member.name).join(", ")}), with ${sameOptions(argv)}. ` +
       "Put --join in place of any --cluster-id; then start them all.",
   ]);
   return EXIT.done;
@@ -162,6 +171,10 @@ async function run(options: RestoreOptions): Promise<Restored> {
   return (await import("@raftkv/node")).restoreSnapshot(options);
 }
 
+function sameOptions({ at }: RestoreArguments): string {
+  return at === undefined ? "the same file and options" : `--at ${at} and the same other options`;
+}
+
 function bumpOf({ bumpRevision, config }: RestoreArguments): number {
   if (bumpRevision !== undefined)
     return wholeNumber("--bump-revision", bumpRevision, config === undefined ? 1 : 0);
@@ -175,9 +188,14 @@ function withOptions<T>(
   body: (options: Omit<RestoreOptions, keyof Where>) => Promise<T>,
 ): Promise<T> {
   const { control, holdExpiry, markCompacted } = argv;
-  const options = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
-  return withSnapshotFile(context, argv.file, async (file) => {
-    const progress = fileProgress(context, "restoring");
+  const asked = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
+  const source = { ...argv, location: argv.file };
+  return withSnapshotOf(context, source, readPointOf(argv) || null, async (file, fetched) => {
+    const options =
+      fetched === null || argv.bumpRevision !== undefined
+        ? asked
+        : { ...asked, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
+    const progress = bytesProgress(context, "restoring");
     try {
       return await body({ ...options, file, onProgress: (bytes, total) => progress.at(bytes, total) });
     } catch (error) {
@@ -197,11 +215,12 @@ function tell(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
+  const repeatsTokens = bumpOf(argv) === 0 && (argv.bumpRevision !== undefined || !isLocation(context, argv.file));
   const tokens =
     `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
     `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
   if (json) {
-    if (bumpOf(argv) === 0) context.err.write(`note: ${tokens}\n`);
+    if (repeatsTokens) context.err.write(`note: ${tokens}\n`);
     sayJson(context, {
       directory,
       fromCluster: about.clusterId,
@@ -224,7 +243,7 @@ function tell(
     `The backup was saved at ${about.savedAt}. With these options, the nodes know it as ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
-  if (bumpOf(argv) === 0) say(context, tokens);
+  if (repeatsTokens) say(context, tokens);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
   say(context, next);
 }

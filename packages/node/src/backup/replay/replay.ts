@@ -1,5 +1,5 @@
 import { rm } from "node:fs/promises";
-import { StateMachine } from "@raftkv/fsm";
+import { StateMachine, dueTimeOf } from "@raftkv/fsm";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { SnapshotFileParser, Store, installSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { Frame } from "raft-ts";
@@ -36,14 +36,24 @@ export class Replay {
     this.#directory = directory;
   }
 
-  static async from(folder: Folder, snapshot: Stored, { directory, onBytes }: Workplace): Promise<Replay> {
+  static async from(folder: Folder, snapshot: Stored, place: Workplace): Promise<Replay> {
+    try {
+      return await Replay.ofFile(snapshot.name, folder.snapshotFile(snapshot), place);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      throw code === "SNAPSHOT_DAMAGED" ? new BackupError("BACKUP_DAMAGED", message) : error;
+    }
+  }
+
+  /** @throws {SnapshotFileError} if the pieces are not a whole snapshot file. */
+  static async ofFile(name: string, pieces: AsyncIterable<Buffer>, { directory, onBytes }: Workplace): Promise<Replay> {
     await rm(directory, { recursive: true, force: true });
     createDirectory(directory);
     const writer = await receiveSnapshot(directory);
     try {
       const chunks: Buffer[] = [];
-      const parser = new SnapshotFileParser(snapshot.name, { chunk: ({ bytes }) => chunks.push(bytes) });
-      for await (const part of folder.snapshotFile(snapshot)) {
+      const parser = new SnapshotFileParser(name, { chunk: ({ bytes }) => chunks.push(bytes) });
+      for await (const part of pieces) {
         parser.push(part);
         for (const chunk of chunks.splice(0)) await writer.add(chunk);
         onBytes(part.length);
@@ -52,8 +62,7 @@ export class Replay {
       await writer.finish();
     } catch (error) {
       await writer.abort();
-      const { code, message } = error as NodeJS.ErrnoException;
-      throw code === "SNAPSHOT_DAMAGED" ? new BackupError("BACKUP_DAMAGED", message) : error;
+      throw error;
     }
     await installSnapshot(directory);
     const store = await Store.open(directory, { ...storeBufferSizes(), onFailure: () => undefined });
@@ -67,6 +76,12 @@ export class Replay {
 
   get index(): number {
     return this.store.applied.index;
+  }
+
+  /** Returns how long a key with this lease number had left to live, or null if it has no time of its own (F9). */
+  remainingMs(lease: number): number | null {
+    const dueMs = dueTimeOf(lease);
+    return dueMs === null ? null : dueMs - this.machine.logTimeMs - this.machine.calendar.skippedMs;
   }
 
   /**

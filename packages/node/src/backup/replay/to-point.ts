@@ -77,21 +77,23 @@ async function advance(
   const revision = typeof point === "number" ? point : Infinity;
   const untilMs = point instanceof Date ? point.getTime() : Infinity;
   let { timeMs } = snapshot;
-  if (replay.store.revision === revision) return timeMs;
   const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
     damage.push(error),
   );
   for await (const { frames, object } of batches) {
     const count = object.timeMs <= untilMs ? frames.length : countUntil(untilMs, frames, replay);
-    await replay.apply(object, frames.slice(0, count), revision);
+    // The entries that follow a revision without changing keys belong to it, so the last revision means the very end.
+    const isWithin = object.revision === revision;
+    if (replay.store.revision === revision && !isWithin) return timeMs;
+    await replay.apply(object, frames.slice(0, count), isWithin ? Infinity : revision);
     onBytes(object.bytes);
     if (count < frames.length) return untilMs;
     if (count > 0) timeMs = Math.min(object.timeMs, untilMs);
-    if (replay.store.revision === revision) return timeMs;
+    if (replay.store.revision === revision && !isWithin) return timeMs;
     if (replay.store.revision > revision) break;
   }
   const isEnd = replay.index >= backup.highestIndex && revision === Infinity;
-  if (isEnd || timeMs >= untilMs) return timeMs;
+  if (isEnd || timeMs >= untilMs || replay.store.revision === revision) return timeMs;
   const last = markText({ revision: replay.store.revision, timeMs });
   const cause = reach(snapshot, backup.logs).index > replay.index ? damage.at(-1) : damage[0];
   if (cause === undefined)

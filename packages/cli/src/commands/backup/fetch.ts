@@ -1,0 +1,43 @@
+import type { Context } from "../../base/context.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { readPointOf } from "../../connect/read-point.js";
+import type { ReadPointArguments } from "../../connect/read-point.js";
+import { unescapeText } from "../../input/arguments.js";
+import { reachedText, withBackup } from "../../input/backup-source.js";
+import type { BackupArguments } from "../../input/backup-source.js";
+import { counted } from "../../input/numbers.js";
+import { say, sayJson } from "../../output/output.js";
+import { shellWord } from "../../output/shell-word.js";
+import { snapshotTarget } from "../snapshot/target.js";
+import { markJson } from "./list.js";
+
+interface FetchArguments extends BackupArguments, ReadPointArguments {
+  readonly location: string;
+  readonly file: string;
+  readonly force: boolean;
+  readonly json: boolean;
+}
+
+export async function fetch(context: Context, argv: FetchArguments): Promise<ExitCode> {
+  const point = readPointOf(argv) || null;
+  const file = unescapeText(argv.file);
+  const target = snapshotTarget(context, file, argv.force);
+  const { bumpRevision, ...fetched } = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
+    const { clusters, node, work } = opened;
+    const done = await target.fill((write) => node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)));
+    return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
+  });
+  const told = target.path === "-" ? { ...context, out: context.err } : context;
+  const { clusterId, index, keys } = fetched;
+  if (argv.json) {
+    sayJson(told, { file: target.path, clusterId, index, ...markJson(fetched), keys, bumpRevision });
+    return EXIT.done;
+  }
+  const name = context.commandName ?? "raftkv";
+  const word = target.path === "-" ? "FILE" : shellWord(file);
+  say(told, `fetched ${counted(keys, "key")} at ${reachedText(fetched, point)}`);
+  say(told, `To take keys out of it: ${name} export --snapshot ${word} KEY`);
+  say(told, `To restore a stopped node: ${name} snapshot restore ${word} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`);
+  return EXIT.done;
+}

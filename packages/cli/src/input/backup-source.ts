@@ -1,0 +1,204 @@
+// Opens the continuous backup that a LOCATION argument names.
+import { createReadStream, mkdtempSync, readdirSync, statSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import type * as NodePackage from "@raftkv/node/internal";
+import type { ClusterBackup, Fetched, Point, Work } from "@raftkv/node/internal";
+import { keyFileOf, locationOf } from "@raftkv/node/internal/light";
+import { visible } from "@raftkv/node/visible-text";
+import type { Argv } from "yargs";
+import type { Context } from "../base/context.js";
+import { removingAfterwards } from "../base/ending-signals.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
+import { bytesProgress } from "../output/progress-lines.js";
+import { unescapeText } from "./arguments.js";
+import { shownMoment } from "./moment.js";
+import { textOption } from "./shared-options.js";
+import { withSnapshotFile } from "./snapshot-file.js";
+
+export interface BackupArguments {
+  readonly backupKeyFile: string | undefined;
+  readonly cluster: string | undefined;
+}
+
+export interface OpenBackup {
+  readonly node: typeof NodePackage;
+  readonly url: string;
+  readonly clusters: readonly ClusterBackup[];
+  readonly backup: ClusterBackup;
+  readonly folder: ReturnType<NodePackage.Destination["folder"]>;
+  readonly point: Point;
+  readonly work: Work;
+}
+
+const CLUSTER_FOLDER = /^[\da-f]{32}$/;
+const READ_BYTES = 1024 * 1024;
+const KEY_VARIABLE = "RAFTKV_BACKUP_KEY_FILE";
+/** Any other code of a backup says that an argument, or what it names, is wrong. */
+const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
+  BACKUP_UNAVAILABLE: EXIT.unavailable,
+  BACKUP_DAMAGED: EXIT.negative,
+  BACKUP_DIVERGED: EXIT.negative,
+  BACKUP_GAP: EXIT.negative,
+};
+
+export function backupOptions<T>(parser: Argv<T>) {
+  return parser
+    .option("backup-key-file", textOption("the keys that encrypt the backup", `$${KEY_VARIABLE}`))
+    .option("cluster", textOption("the beginning of a cluster's id, if the location holds several"));
+}
+
+/** Runs `body` with the clusters in a location. A cluster's own folder stands for its location and that cluster. */
+export async function withCatalog<T>(
+  context: Context,
+  escaped: string,
+  body: (found: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null }) => Promise<T>,
+): Promise<T> {
+  const node = await import("@raftkv/node/internal");
+  const list = (url: string): Promise<ClusterBackup[]> => {
+    const location = node.openLocation(url, context.env);
+    return node.catalogOf(location).finally(() => location.close());
+  };
+  try {
+    const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
+    const clusters = await list(url);
+    const [, above, cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
+    if (clusters.length > 0 || cluster === undefined) return await body({ node, url, clusters, cluster: null });
+    return await body({ node, url: above + query, clusters: await list(above + query), cluster });
+  } catch (error) {
+    const { code = "", message, name } = error as NodeJS.ErrnoException;
+    throw name === "BackupError" ? new CliError(code, EXIT_BY_CODE[code] ?? EXIT.usage, message) : error;
+  }
+}
+
+/** Runs `body` with one cluster's backup, and with a temporary directory and a progress bar for replaying it. */
+export function withBackup<T>(
+  context: Context,
+  argv: BackupArguments & { readonly location: string },
+  { doing, point }: { readonly doing: string; readonly point: Point },
+  body: (opened: OpenBackup) => Promise<T>,
+): Promise<T> {
+  return withCatalog(context, argv.location, async ({ cluster, clusters, node, url }) => {
+    const asked = argv.cluster === undefined ? cluster : unescapeText(argv.cluster).trim().toLowerCase();
+    const backup = node.choose(url, clusters, { cluster: asked, point });
+    const destination = new node.Destination(url, keyFileIn(context, argv), context.env);
+    const onWarning = (text: string): void => void context.err.write(`warning: ${visible(text)}\n`);
+    const newest = clusters.at(-1);
+    if (asked === null && point === null && newest !== backup)
+      onWarning(`cluster ${newest?.clusterId} wrote here later, but has no complete snapshot`);
+    const progress = bytesProgress(context, doing);
+    try {
+      return await withScratch((directory) => {
+        const work = { directory, onWarning, onProgress: (bytes: number, total: number) => progress.at(bytes, total) };
+        return body({ node, url, clusters, backup, folder: destination.folder(backup.clusterId), point, work });
+      });
+    } finally {
+      progress.end();
+      destination.location.close();
+    }
+  });
+}
+
+/** Runs `body` with a path in a temporary directory that only this user can read. */
+export function withScratch<T>(body: (path: string) => Promise<T>): Promise<T> {
+  const directory = mkdtempSync(join(tmpdir(), "raftkv-backup-"));
+  return removingAfterwards(directory, async () => {
+    try {
+      return await body(join(directory, "scratch"));
+    } catch (error) {
+      const { message } = error as Error;
+      if (!message.includes(directory) || !/no space|quota/i.test(message)) throw error;
+      throw usageError(`${tmpdir()} is too small for a copy of the data: set TMPDIR to a larger disk`, "NO_SPACE");
+    }
+  });
+}
+
+function keyFileIn(context: Context, { backupKeyFile }: BackupArguments): string {
+  if (backupKeyFile !== undefined)
+    return keyFileOf({ setting: "--backup-key-file", text: unescapeText(backupKeyFile) }, context);
+  const text = context.env[KEY_VARIABLE] ?? "";
+  if (text.trim() !== "") return keyFileOf({ setting: KEY_VARIABLE, text }, context);
+  throw usageError("the backup is encrypted: give --backup-key-file with the file that its nodes use");
+}
+
+/** Whether an argument that may also be a snapshot file names a backup's location. */
+export function isLocation({ cwd }: Context, escaped: string): boolean {
+  const text = unescapeText(escaped).trim();
+  if (/^["']?(?:s3|https?):\/\//i.test(text)) return true;
+  try {
+    const path = resolve(cwd, text.replace(/^file:\/\//i, ""));
+    return [...readdirSync(path), path.slice(-32)].some((name) => CLUSTER_FOLDER.test(name));
+  } catch {
+    return false;
+  }
+}
+
+/** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
+export function reachedText({ clusterId, revision, timeMs }: Fetched, point: Point): string {
+  const reached = `revision ${revision} of cluster ${clusterId}, as of ${shownMoment(new Date(timeMs))}`;
+  const isShort = point instanceof Date && timeMs < point.getTime();
+  return isShort ? `${reached}, where the backup ends; ${shownMoment(point)} was asked for` : reached;
+}
+
+export interface FromBackup extends Fetched {
+  /** The revision at which a cluster that is restored from this location must begin (B9). */
+  readonly nextRevision: number;
+}
+
+/** Runs `body` with the path of a plain snapshot: the named file, or one that is fetched from the named location. */
+export function withSnapshotOf<T>(
+  context: Context,
+  argv: BackupArguments & { readonly location: string },
+  point: Point,
+  body: (path: string, fetched: FromBackup | null) => Promise<T>,
+): Promise<T> {
+  if (!isLocation(context, argv.location))
+    return withSnapshotFile(context, argv.location, (path) => {
+      if (point === null && argv.cluster === undefined) return body(path, null);
+      throw usageError("a snapshot file holds one moment: --at, --revision and --cluster need a backup's location");
+    });
+  return withScratch(async (path) => {
+    const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
+      const file = await open(path, "wx", 0o600);
+      try {
+        const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));
+        return { ...done, nextRevision: opened.node.revisionAfter(opened.clusters) };
+      } finally {
+        await file.close();
+      }
+    });
+    context.err.write(`taking ${reachedText(fetched, point)}\n`);
+    return body(path, fetched);
+  });
+}
+
+/** Like `withSnapshotOf`, but runs `body` with the snapshot opened as a temporary store. */
+export function withStoreOf<T>(
+  context: Context,
+  argv: BackupArguments & { readonly location: string },
+  point: Point,
+  body: (replay: NodePackage.Replay) => Promise<T>,
+): Promise<T> {
+  return withSnapshotOf(context, argv, point, (path) =>
+    withScratch(async (directory) => {
+      const { Replay } = await import("@raftkv/node/internal");
+      const progress = bytesProgress(context, "reading");
+      const total = statSync(path).size;
+      let done = 0;
+      const onBytes = (bytes: number): void => progress.at((done += bytes), total);
+      const replay = await Replay.ofFile(path, createReadStream(path, { highWaterMark: READ_BYTES }), { directory, onBytes })
+        .catch((error: NodeJS.ErrnoException) => {
+          throw error.code === "SNAPSHOT_DAMAGED" ? new CliError(error.code, EXIT.negative, error.message) : error;
+        })
+        .finally(() => progress.end());
+      try {
+        return await body(replay);
+      } finally {
+        await replay.close();
+      }
+    }),
+  );
+}

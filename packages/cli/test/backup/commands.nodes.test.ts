@@ -1,0 +1,168 @@
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Client } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { planCluster, startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { backupPlace, shipped } from "../support/backed-up.js";
+import { raftkv } from "../support/captured.js";
+
+const linesOf = (text: string): Record<string, unknown>[] =>
+  text.trim().split("\n").map((line) => JSON.parse(line) as Record<string, unknown>);
+const valuesOf = (text: string): string[] =>
+  linesOf(text).flatMap(({ key, value }) => (typeof key === "string" ? [`${key}=${value as string}`] : []));
+
+describe("the continuous backup", () => {
+  let place: ReturnType<typeof backupPlace>;
+  let cluster: Awaited<ReturnType<typeof startCluster>>;
+  let client: Client;
+  let [before, deleted] = [0, 0];
+
+  beforeEach(async () => {
+    place = backupPlace();
+    cluster = await startCluster({ nodes: 1, settings: place.settings });
+    client = await cluster.connect({ clientName: "shop" });
+    await shipped(cluster);
+    await client.put("orders/1", "tea");
+    await client.put("cache", "c", { ttlSeconds: 3_600 });
+    await client.stream("events").create({ keepRecords: 10 });
+    await client.stream("events").append([{ body: "paid" }]);
+    ({ revision: before } = await client.put("orders/2", "secret-cake"));
+    const writtenMs = Date.now();
+    await until("the deletion gets a time of its own", () => Date.now() > writtenMs + 5);
+    ({ revision: deleted } = await client.delete({ prefix: "orders/" }));
+    await client.put("orders/3", "jam");
+    await client.compact(deleted);
+    await shipped(cluster);
+  });
+  afterEach(async () => {
+    await cluster.close();
+    rmSync(place.cwd, { recursive: true, force: true });
+  });
+
+  const exported = async (...more: string[]): Promise<string[]> => {
+    const { code, err, out } = await place.run("export", "--snapshot", ...more, "orders/", "--prefix");
+    expect(code, err).to.equal(0);
+    return valuesOf(out);
+  };
+
+  it("lists its period without a key, also by the cluster's own folder", async () => {
+    const { clusterId } = await cluster.status("n1");
+    for (const location of [place.location, join(place.location, clusterId ?? "")]) {
+      const { code, out } = await raftkv(["backup", "list", location]);
+      expect(out.toString()).to.contain(` to ${deleted + 1}`);
+      expect(code).to.equal(0);
+    }
+  });
+
+  it("names who deleted keys after the cluster has forgotten it, and brings them back from just before", async () => {
+    const found = await place.run("backup", "changes", place.location, "--prefix", "orders/", "--deleted", "--json");
+    const [change, ...others] = linesOf(found.out);
+    expect(others).to.deep.equal([]);
+    expect(change).to.deep.include({ revision: deleted, deletes: 2, puts: 0 });
+    expect(change?.["author"]).to.include({ client: "shop" });
+    const justBefore = new Date(Date.parse(change?.["time"] as string) - 1).toISOString();
+    const both = ["orders/1=tea", "orders/2=secret-cake"];
+    expect(await exported(place.location, "--at", justBefore)).to.deep.equal(both);
+    expect(await exported(place.location, "--at", change?.["time"] as string)).not.to.include(both[0]);
+    expect(await exported(place.location, "--revision", `${before}`)).to.deep.equal(both);
+    expect(await exported(place.location, "--revision", `${before - 1}`)).to.deep.equal([both[0]]);
+    expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
+  });
+
+  it("fetches an ordinary snapshot, whose export equals the cluster's", async () => {
+    const fetched = await place.run("backup", "fetch", place.location, "shop.snap");
+    expect(fetched.out).to.contain(`--bump-revision ${100_000_000_000 - deleted - 1} --mark-compacted`);
+    const inspected = linesOf((await place.run("snapshot", "inspect", "shop.snap", "--json")).out);
+    expect(inspected[0]).to.include({ hash: (await cluster.status("n1", true)).hash });
+    const live = await place.run("export", "--endpoints", cluster.endpoint("n1"));
+    const withoutTime = (text: string): string => text.replace(/"ttlMs":3\d{6}\b/, "an hour");
+    const stored = await place.run("export", "--snapshot", "shop.snap");
+    expect(withoutTime(stored.out)).to.equal(withoutTime(live.out)).and.contain("an hour").and.contain("paid");
+    expect((await place.run("export", "--snapshot", "shop.snap", "--revision", "2")).code).to.equal(2);
+    expect((await place.run("backup", "fetch", place.location, "shop.snap")).err).to.contain("FILE_EXISTS");
+  });
+
+  it("names the points that it has for one that it lacks", async () => {
+    for (const point of [["--revision", "1000"], ["--at", "2020-01-01"]]) {
+      const { code, err } = await place.run("backup", "fetch", place.location, "shop.snap", ...point);
+      expect([code, err.includes("BACKUP_GAP"), err.includes(`to revision ${deleted + 1}`)], err).to.deep.equal([1, true, true]);
+    }
+  });
+
+  it("restores members one by one, which form one cluster above every revision so far (B9)", async () => {
+    await cluster.stop("n1");
+    let highest = deleted + 1;
+    for (const point of [["--revision", `${before}`], ["--revision", `${before}`], []]) {
+      const next = await planCluster({ settings: place.settings });
+      for (const name of next.names) {
+        const where = ["--name", name, "--data-dir", next.dataDir(name), "--initial-cluster", next.options.map(({ name: member, listenPeer }) => `${member}=127.0.0.1:${listenPeer.port}`).join()];
+        const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
+        expect(code, err).to.equal(0);
+      }
+      await next.start();
+      const restored = await next.connect();
+      expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
+      const { revision } = await restored.put("after", "v");
+      expect(revision).to.be.above(highest + 1e10);
+      highest = await shipped(next);
+      await next.close();
+    }
+  });
+
+  it("keeps keys, values and its own key out of the location and the status", async () => {
+    const stored = place.objects().map((path) => readFileSync(path, "latin1")).join();
+    for (const secret of ["secret-cake", "orders/", place.key]) expect(stored).not.to.contain(secret);
+    expect(JSON.stringify(await cluster.status("n1"))).not.to.contain(place.key);
+  });
+
+  it("refuses a wrong key, and reads with an older one on a later line, however the file is saved", async () => {
+    const other = "ab".repeat(32);
+    writeFileSync(place.keyFile, other);
+    const wrong = await place.run("backup", "verify", place.location);
+    expect([wrong.code, wrong.err.includes("BACKUP_KEY")], wrong.err).to.deep.equal([2, true]);
+    const text = `\ufeff# new\r\n${other}\r\n\r\n ${place.key.toUpperCase()} \r\n`;
+    for (const encoding of ["utf8", "utf16le"] as const) {
+      writeFileSync(place.keyFile, text, encoding);
+      expect(await place.run("backup", "verify", place.location)).to.include({ code: 0 });
+    }
+    writeFileSync(place.keyFile, place.key.slice(1));
+    const short = await place.run("backup", "verify", place.location);
+    const pasted = await place.run("backup", "verify", place.location, "--backup-key-file", place.key);
+    for (const { code, err } of [short, pasted]) expect([code, err.includes(place.key.slice(1))], err).to.deep.equal([2, false]);
+  });
+
+  it("serves on while its location is gone, says so, and then catches up without a gap", async () => {
+    renameSync(place.location, `${place.location}-away`);
+    await client.put("meanwhile", "v");
+    await until("the status names the cause", async () => {
+      const { backup } = await cluster.status("n1");
+      return backup?.failure?.code === "BACKUP_MISSING" && backup.lagMs > 0;
+    });
+    renameSync(`${place.location}-away`, place.location);
+    await shipped(cluster);
+    expect(await place.run("backup", "verify", place.location, "--all")).to.include({ code: 0 });
+  });
+
+  it("begins anew in a location that was emptied", async () => {
+    rmSync(place.location, { recursive: true });
+    mkdirSync(place.location);
+    await until("it can be restored", async () => (await place.run("backup", "verify", place.location)).code === 0);
+    expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
+  });
+
+  it("is tried by node start --check, which leaves nothing there", async () => {
+    const check = (...more: string[]) =>
+      place.run("node", "start", "--check", "--name", "n1", "--join", "--data-dir", "n1", "--listen-client", cluster.endpoint("n1"), "--listen-peer", cluster.endpoint("n1").replace("127.0.0.1", "localhost"), ...more);
+    await cluster.stop("n1");
+    const objects = place.objects();
+    expect((await check("--backup-to", place.location)).err).to.contain("holds a backup");
+    expect(place.objects()).to.deep.equal(objects);
+    expect((await check("--backup-to", "elsewhere")).err).to.contain("BACKUP_MISSING");
+    expect((await check("--backup-to", "n1/backups")).err).to.contain("outside the data directory");
+    expect((await check("--backup-keep-ms", "30d")).err).to.contain("--backup-to is missing");
+    expect((await check("--backup-to", place.location, "--auto-restore")).err).to.contain("together with --auto");
+    writeFileSync(place.keyFile, "ab".repeat(32));
+    expect((await check("--backup-to", place.location)).err).to.contain("BACKUP_KEY");
+  });
+});
