@@ -184,6 +184,38 @@ describe("The past in the state machine", () => {
     ]);
   });
 
+  it("F16: marks a merged era as approximate if a part of it was, or if its times have moved", async () => {
+    for (let era = 0; era < ERAS_MAX + 2; era++) {
+      if (era === 100) {
+        await log.nextTerm();
+        await write(put("k100", ""));
+        await log.nextTerm();
+      }
+      await agree(ORIGIN_MS + 10_000 * era - (era === 100 ? 9_999 : 0));
+      if (era !== 100) await write(put(`k${era}`, ""));
+    }
+    await log.restart();
+    const marks = (...eras: number[]) =>
+      Promise.all(eras.map(async (era) => (await last(`k${era}`))?.isTimeApproximate));
+    // Era 100 has joined era 99, which is 1 ms away. Then era 1 has joined era 0, which is 10 s away.
+    expect(await marks(98, 100, 101)).to.deep.equal([false, true, false]);
+    expect(await marks(1, 2)).to.deep.equal([true, false]);
+  });
+
+  it("C7: ends a search for deletions that is no longer wanted, and names the unfinished key as the next", async () => {
+    await write(txn([], [put("a", "1"), put("b", "1"), put("c", "1")]));
+    const fromRevision = await write(txn([], [del("a"), del("b"), del("c")]));
+    // The search asks only when it steps back through a key's versions.
+    await write(put("b", "2"));
+    const page = async (start: string, isWanted: boolean) => {
+      const query = { range: range(start, "d"), revision: 0, fromRevision, toRevision: 0, by: null };
+      const { changes, next } = await log.machine.past.checkUndo(query, { user: 0, originMs: 0 }, () => isWanted);
+      return [changes.map(({ key }) => Buffer.from(key).toString()).join(), next && Buffer.from(next).toString()];
+    };
+    expect(await page("a", false)).to.deep.equal(["a", "b"]);
+    expect(await page("b", true)).to.deep.equal(["b,c", null]);
+  });
+
   describe("with authentication (A10)", () => {
     let [root, ann, revision] = [0, 0, 0];
 

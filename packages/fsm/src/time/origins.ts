@@ -1,5 +1,6 @@
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
+import { CLOCK_TOLERANCE_MS } from "./calendar.js";
 
 const ERAS_MAX = 4_096;
 
@@ -73,6 +74,7 @@ export class Origins {
     const steps = eras.slice(1).map((era, at) => Math.abs(era.originMs - (eras[at] as Era).originMs));
     const kept = steps.indexOf(Math.min(...steps));
     const [removed] = eras.splice(kept + 1, 1);
-    (eras[kept] as Era).isApproximate ||= (removed as Era).isApproximate;
+    const hasMoved = (steps[kept] as number) > CLOCK_TOLERANCE_MS;
+    (eras[kept] as Era).isApproximate ||= (removed as Era).isApproximate || hasMoved;
   }
 }

@@ -5,7 +5,7 @@ import { unescapeText } from "../../input/arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 
 export interface Deletions {
-  readonly since: Date;
+  readonly since?: Date;
   readonly until: Date;
   readonly by?: string;
 }
@@ -23,7 +23,7 @@ export function undeleteLine(
     ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
     ...(by === undefined ? [] : ["--by", by]),
   ];
-  const times = ["--since", since.toISOString(), "--until", until.toISOString()];
+  const times = [...(since === undefined ? [] : ["--since", since.toISOString()]), "--until", until.toISOString()];
   const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
   return suggested(context, argv, ["kv", "undelete", ...flags, ...times, ...more], operands);
 }

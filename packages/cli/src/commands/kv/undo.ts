@@ -56,7 +56,7 @@ async function run(
   context: Context,
   argv: RevertArguments,
   revert: Revert,
-  again: string | null = null,
+  lineOf: ((more: readonly string[]) => string) | null = null,
 ): Promise<Outcome> {
   let [checked, done] = [0, 0];
   const tell = throttled((line) => void context.err.write(`${line}\n`));
@@ -68,7 +68,7 @@ async function run(
   const onProgress: UndoOptions["onProgress"] = (now) => {
     if (done === 0 && now.total !== null && now.done < now.total)
       context.err.write(
-        `if this is interrupted, continue with${again === null ? " the same command and --partial" : `: ${again}`}\n`,
+        `if this is interrupted, continue with${lineOf === null ? " the same command and --partial" : `: ${lineOf(["--partial"])}`}\n`,
       );
     ({ checked, done } = now);
     if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
@@ -87,8 +87,12 @@ async function run(
     if (!(error instanceof CliError)) throw error;
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
     if (!isBegun && (error.code !== "COMPACTED" || !error.message.startsWith("revision"))) throw error;
+    // A restored key may change before the command is continued, and must not hold up the rest. If no step is known to
+    // have been applied, the undo can still be all or nothing (F14).
+    const more = argv.partial || done > 0 ? ["--partial"] : [];
+    const again = lineOf === null ? ["the same command", ...more].join(" with ") : `\`${lineOf(more)}\``;
     const advice = isBegun
-      ? `some keys may be reverted already, and ${again === null ? "the same command with --partial" : `\`${again}\``} reverts the rest`
+      ? `some keys may be reverted already, and ${again} reverts the rest`
       : "export the keys from a restored backup, and use `import --if-absent`";
     const message = error.message.replace(
       /^revision \d+ is compacted/,
@@ -167,12 +171,19 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     selection[name] = moment;
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
-  const { since, until = new Date() } = selection;
-  // A restored key may change before the command is continued, and must not hold up the rest.
-  const again =
-    since === undefined ? null : undeleteLine(context, argv, { ...selection, since, until }, ["--partial"]);
-  const revert: Revert = (client, options) => client.undelete<Uint8Array>(keys, { ...options, ...selection });
-  const result = await run(context, argv, revert, again);
+  const beganAt = new Date();
+  const revert: Revert = async (client, options) => {
+    // A continuation must select the same deletions, so the end is fixed by the cluster's clock and not by this one.
+    if (selection.until === undefined && !argv.dryRun) {
+      const since = selection.since === undefined ? {} : { since: selection.since };
+      const [newest] = (await client.history(keys, { ...since, limit: 1 })).entries;
+      if (newest !== undefined && newest.time !== null && !newest.isTimeApproximate) selection.until = newest.time;
+    }
+    return client.undelete<Uint8Array>(keys, { ...options, ...selection });
+  };
+  const result = await run(context, argv, revert, (more) =>
+    undeleteLine(context, argv, { until: beganAt, ...selection }, more),
+  );
   const hints = [
     "found no such deletion by a client",
     ...(isOneKey && argv.key.endsWith("/") ? ["--prefix selects the keys that start with KEY"] : []),
