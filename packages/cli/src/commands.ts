@@ -86,7 +86,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   ),
   admin: group("admin", "run maintenance and disaster recovery tasks", () => import("./commands/admin.js")),
   snapshot: group("snapshot", "save, inspect and restore backups", () => import("./commands/snapshot.js")),
-  backup: group("backup", "list, search, fetch and verify the continuous backup", () => import("./commands/backup.js")),
+  backup: group(
+    "backup",
+    "list, search, fetch and verify the continuous backup",
+    () => import("./commands/backup.js"),
+  ),
   wal: group("wal", "inspect a node's write-ahead log", () => import("./commands/wal.js")),
 };
 

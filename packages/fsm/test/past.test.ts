@@ -209,8 +209,15 @@ describe("The past in the state machine", () => {
     await write(put("b", "2"));
     const page = async (start: string, isWanted: boolean) => {
       const query = { range: range(start, "d"), revision: 0, fromRevision, toRevision: 0, by: null };
-      const { changes, next } = await log.machine.past.checkUndo(query, { user: 0, originMs: 0 }, () => isWanted);
-      return [changes.map(({ key }) => Buffer.from(key).toString()).join(), next && Buffer.from(next).toString()];
+      const { changes, next } = await log.machine.past.checkUndo(
+        query,
+        { user: 0, originMs: 0 },
+        () => isWanted,
+      );
+      return [
+        changes.map(({ key }) => Buffer.from(key).toString()).join(),
+        next && Buffer.from(next).toString(),
+      ];
     };
     expect(await page("a", false)).to.deep.equal(["a", "b"]);
     expect(await page("b", true)).to.deep.equal(["b,c", null]);

@@ -36,12 +36,21 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "show who changed keys, and when, beyond the cluster's history",
       (command) =>
         keyRangeOptions(backupOptions(located(command)))
-          .positional("key", { type: "string", describe: "a key, or the start of a range; omit it for all keys" })
+          .positional("key", {
+            type: "string",
+            describe: "a key, or the start of a range; omit it for all keys",
+          })
           .positional("end", { type: "string", describe: "the end of the range (exclusive)" })
-          .option("since", textOption("list the changes after this time: 2h, 09:41", "the backup's beginning"))
+          .option(
+            "since",
+            textOption("list the changes after this time: 2h, 09:41", "the backup's beginning"),
+          )
           .option("deleted", flagOption("list only deletions"))
           .option("key-encoding", encodingOption("keys"))
-          .example("$0 backup changes /mnt/backups orders/ --prefix --deleted", "who deleted orders, oldest first"),
+          .example(
+            "$0 backup changes /mnt/backups orders/ --prefix --deleted",
+            "who deleted orders, oldest first",
+          ),
       chosen.runs(changes),
     )
     .command(
@@ -55,7 +64,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             describe: "the output file, which is not encrypted; - for standard output",
           })
           .option("force", flagOption("overwrite an existing file"))
-          .example("$0 backup fetch /mnt/backups shop.snap --at 09:41", "prints the command that restores it"),
+          .example(
+            "$0 backup fetch /mnt/backups shop.snap --at 09:41",
+            "prints the command that restores it",
+          ),
       chosen.runs(fetch),
     )
     .command(

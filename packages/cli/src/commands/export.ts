@@ -24,7 +24,8 @@ import { spanOf } from "../export/chunks.js";
 import type { Span } from "../export/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
-interface ExportArguments extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments {
+interface ExportArguments
+  extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments {
   readonly key: string | undefined;
   readonly snapshot: string | undefined;
 }
@@ -44,13 +45,18 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   if (snapshot !== undefined)
     return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) => {
       const source = await snapshotSource(replay, span);
-      const has = async (keys: Span): Promise<boolean> => ((await source.page(keys))?.entries.length ?? 0) > 0;
+      const has = async (keys: Span): Promise<boolean> =>
+        ((await source.page(keys))?.entries.length ?? 0) > 0;
       return write(context, argv, { source, span, has, asked: 0, warnings: [] });
     });
   return withClient(context, argv, async (client, timeoutMs) => {
     const asked = await revisionOf(context, client, point);
     const warnings: string[] = [];
-    const source = await clusterSource(client, span, { asked, timeoutMs, warn: (text) => warnings.push(text) });
+    const source = await clusterSource(client, span, {
+      asked,
+      timeoutMs,
+      warn: (text) => warnings.push(text),
+    });
     const has = (keys: Span, revision: number): Promise<boolean> =>
       client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
         ({ entries }) => entries.length > 0,
@@ -95,7 +101,8 @@ async function write(context: Context, argv: ExportArguments, opened: Opened): P
   if (missed !== null) warnings.push(missed);
   if (lines.withLease > 0 && lines.withLease === counts.keys)
     warnings.push("every exported key has a lease, and an import skips such keys");
-  if (counts.leftOut > 0) warnings.push(`left out ${counted(counts.leftOut, "chunk")} whose stream has been deleted`);
+  if (counts.leftOut > 0)
+    warnings.push(`left out ${counted(counts.leftOut, "chunk")} whose stream has been deleted`);
   for (const text of warnings) context.err.write(`warning: ${text}\n`);
   context.err.write(`exported ${contentsOf(counts)} at revision ${source.revision}\n`);
   return EXIT.done;
@@ -106,7 +113,9 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.usage,
     heading.describe,
     (command) =>
-      backupOptions(readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page"))))
+      backupOptions(
+        readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page"))),
+      )
         .option("snapshot", textOption("read this snapshot file or backup location, not the cluster"))
         .positional("key", {
           type: "string",
@@ -120,7 +129,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         )
         .example("$0 export > all.jsonl", "export all keys, without blocking writes")
         .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix")
-        .example("$0 export --snapshot shop.snap orders/17 | $0 import --if-absent", "bring one key back from a backup"),
+        .example(
+          "$0 export --snapshot shop.snap orders/17 | $0 import --if-absent",
+          "bring one key back from a backup",
+        ),
     chosen.runs(run),
   );
 }

@@ -72,7 +72,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "create a new cluster from a snapshot file or a continuous backup",
       (command) =>
         readPointOptions(backupOptions(command), "restore a continuous backup to")
-          .positional("file", { ...fileOption, describe: `${fileOption.describe}; or the location of --backup-to` })
+          .positional("file", {
+            ...fileOption,
+            describe: `${fileOption.describe}; or the location of --backup-to`,
+          })
           .option(
             "config",
             textOption("restore the stopped node that has this settings file, in its data directory"),

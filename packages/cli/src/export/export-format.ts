@@ -39,7 +39,10 @@ export function contentsOf(counts: Omit<FurtherCounts, "leftOut"> & { readonly k
 }
 
 /** @param ttlMs the key's remaining lifetime, or 0 if it does not expire. */
-export function entryLine({ key, lease, value }: Pick<FoundKey, "key" | "lease" | "value">, ttlMs = 0): string {
+export function entryLine(
+  { key, lease, value }: Pick<FoundKey, "key" | "lease" | "value">,
+  ttlMs = 0,
+): string {
   const held = { ...(lease === 0 ? {} : { lease }), ...(ttlMs === 0 ? {} : { ttlMs }) };
   return `${JSON.stringify({ ...field("key", key), ...field("value", value), ...held })}\n`;
 }

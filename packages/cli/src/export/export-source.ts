@@ -11,7 +11,15 @@ const PAGE_BYTES = 4 * 1024 * 1024;
 export type SourceKey = Pick<KeyValue<Uint8Array>, "key" | "value" | "lease" | "modRevision">;
 export type SourceStream = Pick<
   StreamInfo<Uint8Array>,
-  "name" | "first" | "next" | "keepMs" | "keepBytes" | "keepRecords" | "deleteEmptyMs" | "requireFence" | "fence"
+  | "name"
+  | "first"
+  | "next"
+  | "keepMs"
+  | "keepBytes"
+  | "keepRecords"
+  | "deleteEmptyMs"
+  | "requireFence"
+  | "fence"
 >;
 
 /** One span at one revision. */
@@ -55,7 +63,7 @@ export async function clusterSource(
 export async function snapshotSource(replay: Replay, span: Span): Promise<ExportSource> {
   const { machine, store } = replay;
   const count = async (range: Span | null): Promise<number> =>
-    range === null ? 0 : (await store.range({ range, countOnly: true })).count ?? 0;
+    range === null ? 0 : ((await store.range({ range, countOnly: true })).count ?? 0);
   const streams = machine.streams
     .list({ prefix: Buffer.alloc(0), after: null, limit: Infinity })
     .streams.filter(({ name }) => isIn(span, name))
@@ -67,7 +75,8 @@ export async function snapshotSource(replay: Replay, span: Span): Promise<Export
     revision: store.revision,
     streams,
     keys,
-    hasLifetimes: (await machine.expiring.between({ key: Buffer.alloc(0), dueMs: 0 }, Infinity, 1)).keys.length > 0,
+    hasLifetimes:
+      (await machine.expiring.between({ key: Buffer.alloc(0), dueMs: 0 }, Infinity, 1)).keys.length > 0,
     remainingMs: (kv) => lifetimes.get(kv) ?? 0,
     async page(range) {
       const { entries, more } = await store.range({ range, limit: PAGE_KEYS, maxBytes: PAGE_BYTES });

@@ -75,7 +75,11 @@ export class Lifetimes {
   }
 
   /** Returns the key's remaining lifetime, or 0 if it does not expire. */
-  remainingMs({ key, lease, modRevision }: Pick<KeyValue<Uint8Array>, "key" | "lease" | "modRevision">): number {
+  remainingMs({
+    key,
+    lease,
+    modRevision,
+  }: Pick<KeyValue<Uint8Array>, "key" | "lease" | "modRevision">): number {
     if (this.isEmpty || lease !== 0) return 0;
     const name = nameOf(key);
     const before = this.#before.get(name) ?? 0;

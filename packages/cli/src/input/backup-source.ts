@@ -55,7 +55,9 @@ export function backupOptions<T>(parser: Argv<T>) {
 export async function withCatalog<T>(
   context: Context,
   escaped: string,
-  body: (found: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null }) => Promise<T>,
+  body: (
+    found: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null },
+  ) => Promise<T>,
 ): Promise<T> {
   const node = await import("@raftkv/node/internal");
   const list = (url: string): Promise<ClusterBackup[]> => {
@@ -66,7 +68,8 @@ export async function withCatalog<T>(
     const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
     const clusters = await list(url);
     const [, above, cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
-    if (clusters.length > 0 || cluster === undefined) return await body({ node, url, clusters, cluster: null });
+    if (clusters.length > 0 || cluster === undefined)
+      return await body({ node, url, clusters, cluster: null });
     return await body({ node, url: above + query, clusters: await list(above + query), cluster });
   } catch (error) {
     const { code = "", message, name } = error as NodeJS.ErrnoException;
@@ -92,8 +95,20 @@ export function withBackup<T>(
     const progress = bytesProgress(context, doing);
     try {
       return await withScratch((directory) => {
-        const work = { directory, onWarning, onProgress: (bytes: number, total: number) => progress.at(bytes, total) };
-        return body({ node, url, clusters, backup, folder: destination.folder(backup.clusterId), point, work });
+        const work = {
+          directory,
+          onWarning,
+          onProgress: (bytes: number, total: number) => progress.at(bytes, total),
+        };
+        return body({
+          node,
+          url,
+          clusters,
+          backup,
+          folder: destination.folder(backup.clusterId),
+          point,
+          work,
+        });
       });
     } finally {
       progress.end();
@@ -111,7 +126,10 @@ export function withScratch<T>(body: (path: string) => Promise<T>): Promise<T> {
     } catch (error) {
       const { message } = error as Error;
       if (!message.includes(directory) || !/no space|quota/i.test(message)) throw error;
-      throw usageError(`${tmpdir()} is too small for a copy of the data: set TMPDIR to a larger disk`, "NO_SPACE");
+      throw usageError(
+        `${tmpdir()} is too small for a copy of the data: set TMPDIR to a larger disk`,
+        "NO_SPACE",
+      );
     }
   });
 }
@@ -158,7 +176,9 @@ export function withSnapshotOf<T>(
   if (!isLocation(context, argv.location))
     return withSnapshotFile(context, argv.location, (path) => {
       if (point === null && argv.cluster === undefined) return body(path, null);
-      throw usageError("a snapshot file holds one moment: --at, --revision and --cluster need a backup's location");
+      throw usageError(
+        "a snapshot file holds one moment: --at, --revision and --cluster need a backup's location",
+      );
     });
   return withScratch(async (path) => {
     const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
@@ -189,9 +209,14 @@ export function withStoreOf<T>(
       const total = statSync(path).size;
       let done = 0;
       const onBytes = (bytes: number): void => progress.at((done += bytes), total);
-      const replay = await Replay.ofFile(path, createReadStream(path, { highWaterMark: READ_BYTES }), { directory, onBytes })
+      const replay = await Replay.ofFile(path, createReadStream(path, { highWaterMark: READ_BYTES }), {
+        directory,
+        onBytes,
+      })
         .catch((error: NodeJS.ErrnoException) => {
-          throw error.code === "SNAPSHOT_DAMAGED" ? new CliError(error.code, EXIT.negative, error.message) : error;
+          throw error.code === "SNAPSHOT_DAMAGED"
+            ? new CliError(error.code, EXIT.negative, error.message)
+            : error;
         })
         .finally(() => progress.end());
       try {

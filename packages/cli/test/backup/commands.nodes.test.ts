@@ -8,7 +8,10 @@ import { backupPlace, shipped } from "../support/backed-up.js";
 import { raftkv } from "../support/captured.js";
 
 const linesOf = (text: string): Record<string, unknown>[] =>
-  text.trim().split("\n").map((line) => JSON.parse(line) as Record<string, unknown>);
+  text
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as Record<string, unknown>);
 const valuesOf = (text: string): string[] =>
   linesOf(text).flatMap(({ key, value }) => (typeof key === "string" ? [`${key}=${value as string}`] : []));
 
@@ -56,7 +59,15 @@ describe("the continuous backup", () => {
   });
 
   it("names who deleted keys after the cluster has forgotten it, and brings them back from just before", async () => {
-    const found = await place.run("backup", "changes", place.location, "--prefix", "orders/", "--deleted", "--json");
+    const found = await place.run(
+      "backup",
+      "changes",
+      place.location,
+      "--prefix",
+      "orders/",
+      "--deleted",
+      "--json",
+    );
     const [change, ...others] = linesOf(found.out);
     expect(others).to.deep.equal([]);
     expect(change).to.deep.include({ revision: deleted, deletes: 2, puts: 0 });
@@ -78,15 +89,24 @@ describe("the continuous backup", () => {
     const live = await place.run("export", "--endpoints", cluster.endpoint("n1"));
     const withoutTime = (text: string): string => text.replace(/"ttlMs":3\d{6}\b/, "an hour");
     const stored = await place.run("export", "--snapshot", "shop.snap");
-    expect(withoutTime(stored.out)).to.equal(withoutTime(live.out)).and.contain("an hour").and.contain("paid");
+    expect(withoutTime(stored.out))
+      .to.equal(withoutTime(live.out))
+      .and.contain("an hour")
+      .and.contain("paid");
     expect((await place.run("export", "--snapshot", "shop.snap", "--revision", "2")).code).to.equal(2);
     expect((await place.run("backup", "fetch", place.location, "shop.snap")).err).to.contain("FILE_EXISTS");
   });
 
   it("names the points that it has for one that it lacks", async () => {
-    for (const point of [["--revision", "1000"], ["--at", "2020-01-01"]]) {
+    for (const point of [
+      ["--revision", "1000"],
+      ["--at", "2020-01-01"],
+    ]) {
       const { code, err } = await place.run("backup", "fetch", place.location, "shop.snap", ...point);
-      expect([code, err.includes("BACKUP_GAP"), err.includes(`to revision ${deleted + 1}`)], err).to.deep.equal([1, true, true]);
+      expect(
+        [code, err.includes("BACKUP_GAP"), err.includes(`to revision ${deleted + 1}`)],
+        err,
+      ).to.deep.equal([1, true, true]);
     }
   });
 
@@ -96,7 +116,14 @@ describe("the continuous backup", () => {
     for (const point of [["--revision", `${before}`], ["--revision", `${before}`], []]) {
       const next = await planCluster({ settings: place.settings });
       for (const name of next.names) {
-        const where = ["--name", name, "--data-dir", next.dataDir(name), "--initial-cluster", next.options.map(({ name: member, listenPeer }) => `${member}=127.0.0.1:${listenPeer.port}`).join()];
+        const where = [
+          "--name",
+          name,
+          "--data-dir",
+          next.dataDir(name),
+          "--initial-cluster",
+          next.options.map(({ name: member, listenPeer }) => `${member}=127.0.0.1:${listenPeer.port}`).join(),
+        ];
         const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
         expect(code, err).to.equal(0);
       }
@@ -111,7 +138,10 @@ describe("the continuous backup", () => {
   });
 
   it("keeps keys, values and its own key out of the location and the status", async () => {
-    const stored = place.objects().map((path) => readFileSync(path, "latin1")).join();
+    const stored = place
+      .objects()
+      .map((path) => readFileSync(path, "latin1"))
+      .join();
     for (const secret of ["secret-cake", "orders/", place.key]) expect(stored).not.to.contain(secret);
     expect(JSON.stringify(await cluster.status("n1"))).not.to.contain(place.key);
   });
@@ -129,7 +159,8 @@ describe("the continuous backup", () => {
     writeFileSync(place.keyFile, place.key.slice(1));
     const short = await place.run("backup", "verify", place.location);
     const pasted = await place.run("backup", "verify", place.location, "--backup-key-file", place.key);
-    for (const { code, err } of [short, pasted]) expect([code, err.includes(place.key.slice(1))], err).to.deep.equal([2, false]);
+    for (const { code, err } of [short, pasted])
+      expect([code, err.includes(place.key.slice(1))], err).to.deep.equal([2, false]);
   });
 
   it("serves on while its location is gone, says so, and then catches up without a gap", async () => {
@@ -147,13 +178,30 @@ describe("the continuous backup", () => {
   it("begins anew in a location that was emptied", async () => {
     rmSync(place.location, { recursive: true });
     mkdirSync(place.location);
-    await until("it can be restored", async () => (await place.run("backup", "verify", place.location)).code === 0);
+    await until(
+      "it can be restored",
+      async () => (await place.run("backup", "verify", place.location)).code === 0,
+    );
     expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
   });
 
   it("is tried by node start --check, which leaves nothing there", async () => {
     const check = (...more: string[]) =>
-      place.run("node", "start", "--check", "--name", "n1", "--join", "--data-dir", "n1", "--listen-client", cluster.endpoint("n1"), "--listen-peer", cluster.endpoint("n1").replace("127.0.0.1", "localhost"), ...more);
+      place.run(
+        "node",
+        "start",
+        "--check",
+        "--name",
+        "n1",
+        "--join",
+        "--data-dir",
+        "n1",
+        "--listen-client",
+        cluster.endpoint("n1"),
+        "--listen-peer",
+        cluster.endpoint("n1").replace("127.0.0.1", "localhost"),
+        ...more,
+      );
     await cluster.stop("n1");
     const objects = place.objects();
     expect((await check("--backup-to", place.location)).err).to.contain("holds a backup");
@@ -161,7 +209,9 @@ describe("the continuous backup", () => {
     expect((await check("--backup-to", "elsewhere")).err).to.contain("BACKUP_MISSING");
     expect((await check("--backup-to", "n1/backups")).err).to.contain("outside the data directory");
     expect((await check("--backup-keep-ms", "30d")).err).to.contain("--backup-to is missing");
-    expect((await check("--backup-to", place.location, "--auto-restore")).err).to.contain("together with --auto");
+    expect((await check("--backup-to", place.location, "--auto-restore")).err).to.contain(
+      "together with --auto",
+    );
     writeFileSync(place.keyFile, "ab".repeat(32));
     expect((await check("--backup-to", place.location)).err).to.contain("BACKUP_KEY");
   });

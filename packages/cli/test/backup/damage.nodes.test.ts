@@ -25,8 +25,8 @@ describe("a damaged backup", () => {
     const client = await cluster.connect();
     const write = async (times: number): Promise<void> => {
       for (let left = times; left > 0; left -= 1) {
-        const value = `value ${values.size}`;
-        values.set((await client.put("k", value)).revision, value);
+        const both = [`value ${values.size}`, `value ${values.size + 1}`];
+        await Promise.all(both.map(async (value) => values.set((await client.put("k", value)).revision, value)));
         lastRevision = await shipped(cluster);
       }
     };
@@ -67,11 +67,16 @@ describe("a damaged backup", () => {
         else writeFileSync(path, bytes);
       const { code: exitCode, last, problems } = await verify();
       expect(exitCode, what).to.equal(1);
-      expect(problems.map((problem) => problem.code), what).to.include(code);
+      expect(
+        problems.map((problem) => problem.code),
+        what,
+      ).to.include(code);
       const revision = last?.revision ?? 0;
-      if (values.has(revision)) expect(await valueAt("--revision", `${revision}`), what).to.equal(values.get(revision));
+      if (values.has(revision))
+        expect(await valueAt("--revision", `${revision}`), what).to.equal(values.get(revision));
       const latest = await valueAt();
-      if (latest !== null) expect([latest, revision], what).to.deep.equal([values.get(lastRevision), lastRevision]);
+      if (latest !== null)
+        expect([latest, revision], what).to.deep.equal([values.get(lastRevision), lastRevision]);
     } finally {
       for (const [path, bytes] of intact) writeFileSync(path, bytes);
     }
@@ -79,7 +84,8 @@ describe("a damaged backup", () => {
 
   it("is told from an intact one, whose replay has the hash of the later snapshot (B8)", async () => {
     expect(await verify()).to.deep.include({ code: 0, problems: [], compared: 1 });
-    for (const [revision, value] of values) expect(await valueAt("--revision", `${revision}`)).to.equal(value);
+    for (const [revision, value] of values)
+      expect(await valueAt("--revision", `${revision}`)).to.equal(value);
   });
 
   it("shows a flipped bit in any object", async () => {
@@ -104,13 +110,23 @@ describe("a damaged backup", () => {
     const paths = place.objects();
     for (const [at, path] of paths.slice(1).entries()) {
       const other = paths[at] ?? "";
-      await withHarm(new Map([[path, readFileSync(other)], [other, readFileSync(path)]]), "BACKUP_DAMAGED");
+      await withHarm(
+        new Map([
+          [path, readFileSync(other)],
+          [other, readFileSync(path)],
+        ]),
+        "BACKUP_DAMAGED",
+      );
     }
   });
 
   it("shows a missing part, and a missing log object before the last (B2)", async () => {
     for (const path of place.objects("parts")) await withHarm(new Map([[path, null]]), "BACKUP_DAMAGED");
-    for (const path of place.objects("log").slice(0, -1)) await withHarm(new Map([[path, null]]), "BACKUP_GAP");
+    // The next object repeats one entry, so an object that adds only one can be spared.
+    const isNeeded = (path: string): boolean => indexOf(path) - Number(basename(path).split("-")[1]) > 1;
+    const needed = place.objects("log").slice(0, -1).filter(isNeeded);
+    expect(needed).not.to.deep.equal([]);
+    for (const path of needed) await withHarm(new Map([[path, null]]), "BACKUP_GAP");
   });
 
   it("is restored to its end from the older snapshot, if only the newer one is damaged", async () => {

@@ -23,11 +23,18 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
   const point = readPointOf(argv) || null;
   const file = unescapeText(argv.file);
   const target = snapshotTarget(context, file, argv.force);
-  const { bumpRevision, ...fetched } = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
-    const { clusters, node, work } = opened;
-    const done = await target.fill((write) => node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)));
-    return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
-  });
+  const { bumpRevision, ...fetched } = await withBackup(
+    context,
+    argv,
+    { doing: "replaying", point },
+    async (opened) => {
+      const { clusters, node, work } = opened;
+      const done = await target.fill((write) =>
+        node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)),
+      );
+      return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
+    },
+  );
   const told = target.path === "-" ? { ...context, out: context.err } : context;
   const { clusterId, index, keys } = fetched;
   if (argv.json) {
@@ -38,6 +45,9 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
   const word = target.path === "-" ? "FILE" : shellWord(file);
   say(told, `fetched ${counted(keys, "key")} at ${reachedText(fetched, point)}`);
   say(told, `To take keys out of it: ${name} export --snapshot ${word} KEY`);
-  say(told, `To restore a stopped node: ${name} snapshot restore ${word} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`);
+  say(
+    told,
+    `To restore a stopped node: ${name} snapshot restore ${word} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`,
+  );
   return EXIT.done;
 }

@@ -13,7 +13,10 @@ interface Mark {
 
 export const markJson = ({ revision, timeMs }: Mark) => ({ revision, time: new Date(timeMs) });
 
-export function list(context: Context, argv: { readonly location: string; readonly json: boolean }): Promise<ExitCode> {
+export function list(
+  context: Context,
+  argv: { readonly location: string; readonly json: boolean },
+): Promise<ExitCode> {
   return withCatalog(context, argv.location, async ({ clusters, url }) => {
     if (clusters.length === 0) throw new CliError("BACKUP_MISSING", EXIT.negative, `${url} holds no backup`);
     const found = clusters.map(({ clusterId, highestIndex, logs, periods, snapshots }) => ({
@@ -41,7 +44,8 @@ export function list(context: Context, argv: { readonly location: string; readon
     for (const { awaitsSnapshot, clusterId, periods } of found) {
       const warn = (text: string): void => void context.err.write(`warning: cluster ${clusterId} ${text}\n`);
       if (periods.length > 1) warn("has gaps between its periods, which cannot be restored");
-      if (awaitsSnapshot) warn("has later changes, which can be restored only once a new snapshot is complete");
+      if (awaitsSnapshot)
+        warn("has later changes, which can be restored only once a new snapshot is complete");
     }
     return exitCode;
   });

@@ -31,13 +31,24 @@ export async function verify(context: Context, argv: VerifyArguments): Promise<E
     context.err.write(`note: --cluster verifies the other clusters that are there: ${others.join(", ")}\n`);
   if (argv.json) {
     const found = problems.map(({ code, message }) => ({ code, message }));
-    sayJson(context, { clusterId, problems: found, last: last && markJson(last), snapshots, entries, compared });
+    sayJson(context, {
+      clusterId,
+      problems: found,
+      last: last && markJson(last),
+      snapshots,
+      entries,
+      compared,
+    });
     return exitCode;
   }
   for (const { code, message } of problems) context.err.write(`error: ${visible(message)} (${code})\n`);
   const outcome = problems.length === 0 ? "is intact" : `has ${counted(problems.length, "problem")}`;
-  say(context, `the backup of cluster ${clusterId} ${outcome}: read ${counted(snapshots, "snapshot")}, replayed the log over ${entries} entries`);
-  if (compared > 0) say(context, `${counted(compared, "snapshot")} had the same hash as the replay before it`);
+  say(
+    context,
+    `the backup of cluster ${clusterId} ${outcome}: read ${counted(snapshots, "snapshot")}, replayed the log over ${entries} entries`,
+  );
+  if (compared > 0)
+    say(context, `${counted(compared, "snapshot")} had the same hash as the replay before it`);
   say(
     context,
     last === null

@@ -58,7 +58,10 @@ export function someKeys(keys: readonly Uint8Array[], count: number, encoding: E
   return [...named, ...(count > named.length ? ["…"] : [])].join(", ");
 }
 
-export function changeText({ deletes, keys, puts }: Pick<Entry, "deletes" | "keys" | "puts">, encoding: Encoding): string {
+export function changeText(
+  { deletes, keys, puts }: Pick<Entry, "deletes" | "keys" | "puts">,
+  encoding: Encoding,
+): string {
   const named = someKeys(keys, puts + deletes, encoding);
   if (puts + deletes === 1) return `${puts === 1 ? "put" : "deleted"} ${named}`;
   const parts = [

@@ -23,7 +23,11 @@ export function undeleteLine(
     ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
     ...(by === undefined ? [] : ["--by", by]),
   ];
-  const times = [...(since === undefined ? [] : ["--since", since.toISOString()]), "--until", until.toISOString()];
+  const times = [
+    ...(since === undefined ? [] : ["--since", since.toISOString()]),
+    "--until",
+    until.toISOString(),
+  ];
   const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
   return suggested(context, argv, ["kv", "undelete", ...flags, ...times, ...more], operands);
 }

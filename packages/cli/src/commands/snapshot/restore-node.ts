@@ -32,7 +32,11 @@ async function readSettings(context: Context, config: string, overrides: Overrid
   return { path, options };
 }
 
-export async function keyFileInSettings(context: Context, config: string, overrides: Overrides): Promise<string | undefined> {
+export async function keyFileInSettings(
+  context: Context,
+  config: string,
+  overrides: Overrides,
+): Promise<string | undefined> {
   return (await readSettings(context, config, overrides)).options.backupKeyFile;
 }
 

@@ -70,8 +70,10 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
   const needsKey = argv.backupKeyFile === undefined && isLocation(context, argv.file);
   const backupKeyFile = needsKey ? await keyFileInSettings(context, config, overrides) : argv.backupKeyFile;
-  const { dataDir, members, name, notes, restored } = await withOptions(context, { ...argv, backupKeyFile }, (options) =>
-    restoreWithSettings(context, config, overrides, options),
+  const { dataDir, members, name, notes, restored } = await withOptions(
+    context,
+    { ...argv, backupKeyFile },
+    (options) => restoreWithSettings(context, config, overrides, options),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
   tell(context, argv, restored, dataDir, [
@@ -215,7 +217,8 @@ function tell(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
-  const repeatsTokens = bumpOf(argv) === 0 && (argv.bumpRevision !== undefined || !isLocation(context, argv.file));
+  const repeatsTokens =
+    bumpOf(argv) === 0 && (argv.bumpRevision !== undefined || !isLocation(context, argv.file));
   const tokens =
     `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
     `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;

@@ -46,7 +46,11 @@ export class Replay {
   }
 
   /** @throws {SnapshotFileError} if the pieces are not a whole snapshot file. */
-  static async ofFile(name: string, pieces: AsyncIterable<Buffer>, { directory, onBytes }: Workplace): Promise<Replay> {
+  static async ofFile(
+    name: string,
+    pieces: AsyncIterable<Buffer>,
+    { directory, onBytes }: Workplace,
+  ): Promise<Replay> {
     await rm(directory, { recursive: true, force: true });
     createDirectory(directory);
     const writer = await receiveSnapshot(directory);

@@ -44,7 +44,9 @@ export class Shipper {
     if (highestIndex > commitIndex)
       throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
     if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
-    if (end !== null && end.index >= this.#baseIndex) this.shipped = end.index;
+    // The log goes on even behind a damaged snapshot, because a replay can start from an older one.
+    const from = end?.index ?? this.shipped ?? (highestIndex === 0 ? -1 : highestIndex);
+    if (from >= this.#baseIndex) this.shipped = from;
     return true;
   }
 
