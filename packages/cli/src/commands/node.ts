@@ -47,6 +47,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes", "maxFrameBytes", "maxConnections"],
   "Timing:": ["heartbeatMs", "electionTimeoutMs"],
   "Storage:": ["fsmSyncMode", "historyKeepMs", "storeCacheBytes"],
+  "Backup:": ["backupTo", "backupKeyFile"],
   "Logging:": ["logLevel", "logStyle"],
 };
 

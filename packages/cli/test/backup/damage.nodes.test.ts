@@ -26,7 +26,9 @@ describe("a damaged backup", () => {
     const write = async (times: number): Promise<void> => {
       for (let left = times; left > 0; left -= 1) {
         const both = [`value ${values.size}`, `value ${values.size + 1}`];
-        await Promise.all(both.map(async (value) => values.set((await client.put("k", value)).revision, value)));
+        await Promise.all(
+          both.map(async (value) => values.set((await client.put("k", value)).revision, value)),
+        );
         lastRevision = await shipped(cluster);
       }
     };

@@ -93,7 +93,7 @@ async function run(
     const again = lineOf === null ? ["the same command", ...more].join(" with ") : `\`${lineOf(more)}\``;
     const advice = isBegun
       ? `some keys may be reverted already, and ${again} reverts the rest`
-      : "export the keys from a restored backup, and use `import --if-absent`";
+      : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
     const message = error.message.replace(
       /^revision \d+ is compacted/,
       "the state before the change is compacted",
