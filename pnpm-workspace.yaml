@@ -17,3 +17,5 @@ allowBuilds:
 # pino-pretty reads its configuration file with this one; 5.1 wants Node.js 22, we promise 20.19.
 overrides:
   strip-json-comments: 5.0.3
+  # minio's XML library accepts any sax, and sax 2 wants Node.js 22 too.
+  sax: ^1.8.1

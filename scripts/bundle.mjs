@@ -11,8 +11,8 @@ const MAIN = join(CLI, "main.js");
 const NODE_MODULES = ["server/node.js", "embed/child.js", "commands/node.js", "main.js"].map((path) =>
   join(CLI, path),
 );
-/** These libraries have native code or are optional, so they are loaded from node_modules. */
-const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate"];
+/** These libraries have native code, are optional, or are large and rarely needed, so they are loaded from node_modules. */
+const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate", "minio"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */
 const LAYOUT_LIBRARIES = ["cliui", "string-width"];
 const OUR_MODULE = /\/packages\/[^/]+\/dist\//;

@@ -1,6 +1,7 @@
 // .ci/run calls this file to run the documented commands in order. The last line is always `N passed, N failed`.
 // A command that counts its own checks adds them to the totals. Any other command counts as one check.
 import { spawnSync } from "node:child_process";
+import { delimiter, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { FORWARDED, run } from "./child.mjs";
 import { TEST_COMMAND } from "./readme/readme.mjs";
@@ -17,8 +18,19 @@ let isInterrupted = false;
 // `run` forwards the signal to the command, whose exit code may not show the interruption.
 for (const signal of FORWARDED) process.on(signal, () => (isInterrupted = true));
 
+const has = (program) => spawnSync(program, ["--version"]).error === undefined;
+
+/** Debian has no SeaweedFS, so it comes from conda-forge, into the checkout. */
+async function installS3Server() {
+  const prefix = resolve(".checkout", "s3-server");
+  process.env.PATH += delimiter + resolve(prefix, "bin");
+  if (has("weed")) return;
+  const args = ["create", "--yes", "--quiet", "--prefix", prefix, "--channel", "conda-forge", "seaweedfs"];
+  if (process.env.CI === "true" && has("micromamba") && (await run("micromamba", args)) === 0) return;
+  console.error("not installed: seaweedfs; the tests that need it are skipped");
+}
+
 async function installPrograms() {
-  const has = (program) => spawnSync(program, ["--version"]).error === undefined;
   const missing = Object.keys(PACKAGES).filter((program) => !has(program));
   if (missing.length === 0) return;
   const names = missing.map((program) => PACKAGES[program]).join(" ");
@@ -62,6 +74,7 @@ async function check(command) {
 try {
   await import("./node-version.mjs");
   await installPrograms();
+  await installS3Server();
   // Nothing else tests the console's page, so in CI a missing browser is a failure.
   if (process.env.CI === "true") process.env.RAFTKV_TEST_NEEDS_BROWSER = "1";
   // Lint runs even if the tests have failed. Only a signal stops the run early.

@@ -20,6 +20,9 @@ export const NOT_SIMULATED = [
   "node/src/compiler-flags.ts",
   "node/src/log-lines/standard-streams.ts",
   "node/src/auth/passwords/scrypt-worker.ts",
+  // The real locations of a backup
+  "node/src/backup/location/directory.ts",
+  "node/src/backup/location/s3/",
   // Tools
   "node/src/offline/",
   "node/src/testing/",

@@ -1,11 +1,21 @@
-import { mkdir, open, readFile, readdir, rename, rm, stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { randomBytes } from "node:crypto";
+import { mkdir, open, readFile, readdir, rename, stat, unlink } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { BackupError } from "../errors.js";
 import type { Location } from "./location.js";
 
-/** A location in a directory that all members share. The directory is never created, because it may be a lost mount. */
+const TEMPORARY = /^\.raftkv-[\da-f]{16}$/;
+/** No write takes this long, so an older temporary file belongs to a writer that was killed. */
+const STALE_MS = 3_600_000;
+
+/**
+ * A location in a directory that all members share. The directory is never created, because it may be a lost mount.
+ * No call has a timeout: a hung call still occupies a thread, so its caller must not be freed to make another (B5).
+ */
 export class DirectoryLocation implements Location {
   readonly url: string;
+  /** When each folder was last swept, by the file server's clock. */
+  readonly #sweptMs = new Map<string, number>();
 
   constructor(path: string) {
     this.url = path;
@@ -13,53 +23,133 @@ export class DirectoryLocation implements Location {
 
   put(name: string, bytes: Buffer): Promise<void> {
     return this.#call(async () => {
-      const path = join(this.url, name);
-      await mkdir(dirname(path), { recursive: true });
-      const temporary = join(dirname(path), `.${basename(path)}`);
-      const file = await open(temporary, "w");
+      const folder = await this.#makeFolders(name.split("/").slice(0, -1));
+      const temporary = join(folder, `.raftkv-${randomBytes(8).toString("hex")}`);
+      let writtenMs: number;
       try {
-        await file.writeFile(bytes);
-        await file.sync();
-      } finally {
-        await file.close();
+        writtenMs = await writeSynced(temporary, bytes);
+        await rename(temporary, join(this.url, name));
+      } catch (error) {
+        await unlink(temporary).catch(() => undefined);
+        throw error;
       }
-      await rename(temporary, path);
+      await syncDirectory(folder);
+      // The object is stored, whatever becomes of the leftovers of others.
+      await this.#sweep(folder, writtenMs).catch(() => undefined);
     });
   }
 
   get(name: string): Promise<Buffer | null> {
-    return this.#call(() => readFile(join(this.url, name)).catch(ifAbsent(null)));
+    return this.#call(() => readFile(join(this.url, name)).catch(this.#ifAbsent(null)));
   }
 
   list(folder: string, after = ""): Promise<string[]> {
     return this.#call(async () => {
-      const names = await readdir(join(this.url, folder)).catch(ifAbsent<string[]>([]));
+      const names = await readdir(join(this.url, folder)).catch(this.#ifAbsent<string[]>([]));
       return names.filter((name) => name > after && !name.startsWith(".")).sort();
     });
   }
 
   remove(names: readonly string[]): Promise<void> {
     return this.#call(async () => {
-      for (const name of names) await rm(join(this.url, name), { force: true });
+      const paths = names.map((name) => join(this.url, name));
+      for (const path of paths) await unlink(path).catch(this.#ifAbsent(undefined));
+      // A manifest must not come back after a power loss, once its parts are gone (B7).
+      for (const folder of new Set(paths.map((path) => dirname(path))))
+        await syncDirectory(folder).catch(this.#ifAbsent(undefined));
     });
   }
 
   close(): void {}
 
+  /** Creates one level at a time, because a recursive `mkdir` would also create a root that has vanished. */
+  async #makeFolders(names: readonly string[]): Promise<string> {
+    // Another member may have created the folders, and died before it synced them.
+    const isFirst = !this.#sweptMs.has(join(this.url, ...names));
+    let folder = join(this.url);
+    for (const name of names) {
+      const made = await mkdir(join(folder, name)).catch(unless(["EEXIST"]));
+      if (made !== false || isFirst) await syncDirectory(folder);
+      folder = join(folder, name);
+    }
+    return folder;
+  }
+
+  async #sweep(folder: string, nowMs: number): Promise<void> {
+    if (nowMs - (this.#sweptMs.get(folder) ?? -Infinity) < STALE_MS) return;
+    this.#sweptMs.set(folder, nowMs);
+    for (const name of (await readdir(folder)).filter((one) => TEMPORARY.test(one)))
+      if (nowMs - (await stat(join(folder, name))).mtimeMs > STALE_MS) await unlink(join(folder, name));
+  }
+
+  /** A file counts as absent only if the root is still there afterwards. A lost mount must not look empty (B10). */
+  #ifAbsent<T>(value: T): (error: NodeJS.ErrnoException) => Promise<T> {
+    return async (error) => {
+      if (error.code !== "ENOENT") throw error;
+      await stat(this.url);
+      return value;
+    };
+  }
+
   async #call<T>(body: () => Promise<T>): Promise<T> {
     try {
-      await stat(this.url);
       return await body();
     } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      throw new BackupError(code === "ENOENT" ? "BACKUP_MISSING" : "BACKUP_UNAVAILABLE", message);
+      throw explained(this.url, error as NodeJS.ErrnoException);
     }
   }
 }
 
-function ifAbsent<T>(value: T): (error: NodeJS.ErrnoException) => T {
+/** Resolves to the file's modification time. The umask alone limits who may read it, since it is encrypted. */
+async function writeSynced(path: string, bytes: Buffer): Promise<number> {
+  const file = await open(path, "wx");
+  try {
+    await file.writeFile(bytes);
+    await file.sync();
+    return (await file.stat()).mtimeMs;
+  } finally {
+    await file.close();
+  }
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  try {
+    // Some network file systems cannot sync a directory.
+    await directory.sync().catch(unless(["EINVAL", "ENOTSUP"]));
+  } finally {
+    await directory.close();
+  }
+}
+
+function unless(codes: readonly string[]): (error: NodeJS.ErrnoException) => false {
   return (error) => {
-    if (error.code === "ENOENT") return value;
+    if (codes.includes(error.code ?? "")) return false;
     throw error;
   };
+}
+
+function explained(root: string, { code, message }: NodeJS.ErrnoException): BackupError {
+  const saying = (what: string): string => `${root} ${what} (${message})`;
+  switch (code ?? "") {
+    case "ENOENT":
+    case "ENOTDIR":
+      return new BackupError("BACKUP_MISSING", saying("is missing or not a directory: mount or create it"));
+    case "EACCES":
+    case "EPERM":
+      return new BackupError(
+        "BACKUP_DENIED",
+        saying("denies access: let the user of every member read and write it and its folders"),
+      );
+    case "EROFS":
+      return new BackupError(
+        "BACKUP_DENIED",
+        saying("is read-only: mount it writable, and under systemd list it in ReadWritePaths="),
+      );
+    case "ENOSPC":
+    case "EDQUOT":
+      return new BackupError("BACKUP_FULL", saying("is full: make room, or lower --backup-keep-ms"));
+    default:
+      return new BackupError("BACKUP_UNAVAILABLE", saying("fails: check the disk or the mount"));
+  }
 }

@@ -1,0 +1,204 @@
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { closeWithTest, codeOf, failure, temporaryDirectory, until } from "@raftkv/kit";
+import { expect } from "chai";
+import { S3Location } from "../../../dist/backup/location/s3/s3.js";
+import { codesOfEveryCall, everyCall, itIsALocation } from "./contract.js";
+import { bucket, refusal, startMock } from "./mock-s3.js";
+import type { Handler, Mock } from "./mock-s3.js";
+
+const KEY = {
+  AWS_ACCESS_KEY_ID: "the-id",
+  AWS_SECRET_ACCESS_KEY: "the-secret\n",
+  AWS_SESSION_TOKEN: "the-token",
+};
+const BYTES = Buffer.from("x");
+
+describe("a backup's bucket", () => {
+  let s3: Mock;
+  let roles: Mock;
+  beforeEach(async () => {
+    [s3, roles] = [await startMock(), await startMock(refusal(404, "NoRole"))];
+  });
+
+  /** Every address that a location could use is on loopback. */
+  function open(variables: Record<string, string> = KEY, query = "", idleMs?: number): S3Location {
+    const loopback = {
+      AWS_EC2_METADATA_SERVICE_ENDPOINT: roles.endpoint,
+      AWS_ENDPOINT_URL_STS: roles.endpoint,
+    };
+    const url = `s3://backups/shop?endpoint=${s3.endpoint}${query}`;
+    return closeWithTest(new S3Location(url, { ...loopback, ...variables }, idleMs));
+  }
+
+  itIsALocation(open);
+
+  it("makes one request for each call, on one connection, even for a large object", async () => {
+    const location = open({ ...KEY, AWS_REGION: "eu-west-1" });
+    await codesOfEveryCall(location);
+    s3.handle = (_, response) => response.end();
+    await location.put("large", Buffer.alloc(65 * 2 ** 20));
+    expect(s3.requests.map(({ method }) => method)).to.deep.equal(["GET", "GET", "POST", "PUT", "PUT"]);
+    expect(s3.sockets.size).to.equal(1);
+    for (const { headers } of s3.requests) {
+      expect(headers.authorization).to.match(/Credential=the-id\/\d+\/eu-west-1\/s3\//);
+      expect(headers["x-amz-security-token"]).to.equal("the-token");
+    }
+  });
+
+  for (const [status, answer, code, remedy] of [
+    [403, "AccessDenied", "BACKUP_DENIED", "s3:PutObject"],
+    [403, "SignatureDoesNotMatch", "BACKUP_DENIED", "AWS_*"],
+    [400, "ExpiredToken", "BACKUP_DENIED", "AWS_*"],
+    [403, "RequestTimeTooSkewed", "BACKUP_DENIED", "clock"],
+    [404, "NoSuchBucket", "BACKUP_MISSING", "create it"],
+    [404, "", "BACKUP_UNAVAILABLE", "endpoint="],
+    [403, "QuotaExceeded", "BACKUP_FULL", "make room"],
+    [507, "XMinioStorageFull", "BACKUP_FULL", "make room"],
+    [301, "PermanentRedirect", "BACKUP_UNAVAILABLE", "region="],
+    [503, "SlowDown", "BACKUP_UNAVAILABLE", "503"],
+  ] as const)
+    it(`reports ${status} ${answer} as ${code}, without a retry or a secret`, async () => {
+      s3.handle = refusal(status, answer, "<Message>the-id the-secret the-token</Message>");
+      const location = open();
+      expect(await codesOfEveryCall(location)).to.deep.equal(everyCall(code));
+      expect(s3.requests).to.have.length(4);
+      const { message } = await failure(location.put("a", BYTES));
+      expect(message).to.include(remedy).and.include(location.url).and.not.include("the-");
+    });
+
+  const stalls: Record<string, Handler> = {
+    "before its answer": () => undefined,
+    "within its answer": (_, response) => response.writeHead(200, { "content-length": 9 }).write("half"),
+    "within an error": (_, response) => response.writeHead(503, { "content-length": 9 }).write("half"),
+  };
+  for (const [when, stall] of Object.entries(stalls))
+    it(`drops the connection to a server that stalls ${when} (B5)`, async () => {
+      s3.handle = stall;
+      expect(await codesOfEveryCall(open(KEY, "", 30))).to.deep.equal(everyCall("BACKUP_UNAVAILABLE"));
+      await until("no connection is left", () => s3.sockets.size === 0);
+    });
+
+  it("waits for an answer that takes longer than the timeout but keeps coming", async () => {
+    s3.handle = (_, response) => {
+      let left = 30;
+      const timer = setInterval(() => (left-- > 0 ? response.write("x") : response.end()), 50);
+      response.on("close", () => clearInterval(timer));
+    };
+    expect(await open(KEY, "", 1000).get("a")).to.have.length(30);
+  });
+
+  it("takes no cut answer for a whole one", async () => {
+    s3.handle = (request, response) =>
+      response.writeHead(200, { "content-length": 99 }).write("<DeleteResult>", () => request.socket.end());
+    expect(await codesOfEveryCall(open())).to.deep.equal(everyCall("BACKUP_UNAVAILABLE"));
+  });
+
+  it("takes neither a web page nor an endless listing for an empty bucket (B10)", async () => {
+    for (const page of [
+      "<html>hi</html>",
+      "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
+    ]) {
+      s3.handle = (_, response) => response.end(page);
+      expect(await codeOf(open().list(""))).to.equal("BACKUP_UNAVAILABLE");
+    }
+  });
+
+  it("notices a key that a batch did not delete", async () => {
+    s3.handle = (_, response) =>
+      response.end("<DeleteResult><Error><Key>shop/b</Key><Code>AccessDenied</Code></Error></DeleteResult>");
+    expect(await codeOf(open().remove(["a", "b"]))).to.equal("BACKUP_DENIED");
+  });
+
+  it("ends its calls when it is closed, even those that have sent nothing yet", async () => {
+    s3.handle = () => undefined;
+    const location = open();
+    const sent = failure(location.get("a"));
+    await until("the request has arrived", () => s3.requests.length === 1);
+    const unsent = failure(location.put("a", BYTES));
+    location.close();
+    for (const { message } of await Promise.all([sent, unsent])) expect(message).to.include("was closed");
+    await until("no connection is left", () => s3.sockets.size === 0);
+  });
+
+  describe("with a role", () => {
+    const ROLE = "&credentials=role";
+    const json = (Expiration = "2999-01-01T00:00:00Z"): string =>
+      JSON.stringify(
+        { AccessKeyId: "role-id", SecretAccessKey: "role-secret", Token: "a/b+=", Expiration },
+        null,
+        1,
+      );
+
+    function tokenFile(): string {
+      const folder = temporaryDirectory();
+      closeWithTest({ close: () => rmSync(folder, { recursive: true, force: true }) });
+      writeFileSync(join(folder, "token"), "pod-token\n");
+      return join(folder, "token");
+    }
+
+    async function expectRole(variables: Record<string, string>, asked: number): Promise<void> {
+      expect(await codesOfEveryCall(open({ ...KEY, ...variables }, ROLE))).to.deep.equal(
+        everyCall("no error"),
+      );
+      expect(roles.requests).to.have.length(asked);
+      expect(s3.requests[0]?.headers.authorization).to.include("Credential=role-id/");
+      expect(s3.requests[0]?.headers["x-amz-security-token"]).to.equal("a/b+=");
+    }
+
+    it("asks for none unless the URL says so", async () => {
+      expect(await codesOfEveryCall(open({}))).to.deep.equal(everyCall("BACKUP_DENIED"));
+      expect([...roles.requests, ...s3.requests]).to.deep.equal([]);
+    });
+
+    it("takes an instance's", async () => {
+      const answers: Record<string, string> = {
+        "PUT /latest/api/token -": "session",
+        "GET /latest/meta-data/iam/security-credentials/ session": "shop\n",
+        "GET /latest/meta-data/iam/security-credentials/shop session": json(),
+      };
+      roles.handle = ({ headers, method, url }, response) =>
+        response.end(answers[`${method} ${url} ${String(headers["x-aws-ec2-metadata-token"] ?? "-")}`]);
+      await expectRole({}, 3);
+    });
+
+    it("takes a container's", async () => {
+      roles.handle = ({ headers }, response) =>
+        response.end(headers.authorization === "pod-token" ? json() : "");
+      const AWS_CONTAINER_CREDENTIALS_FULL_URI = `${roles.endpoint}/v1/credentials`;
+      await expectRole(
+        { AWS_CONTAINER_CREDENTIALS_FULL_URI, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: tokenFile() },
+        1,
+      );
+    });
+
+    it("takes a service account's", async () => {
+      const answer = `<Credentials><SessionToken>a/b+=</SessionToken><SecretAccessKey>s</SecretAccessKey>
+        <Expiration>2999-01-01T00:00:00Z</Expiration><AccessKeyId>role-id</AccessKeyId></Credentials>`;
+      roles.handle = (_, response, body) =>
+        response.end(/RoleArn=arn%3Ashop&.*WebIdentityToken=pod-token$/.test(body) ? answer : "");
+      await expectRole({ AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile(), AWS_ROLE_ARN: "arn:shop" }, 1);
+    });
+
+    it("asks again when the key expires or is refused", async () => {
+      const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE);
+      roles.handle = (_, response) => response.end(json("2001-01-01T00:00:00Z"));
+      await location.list("");
+      roles.handle = (_, response) => response.end(json());
+      s3.handle = refusal(400, "ExpiredToken");
+      await failure(location.list(""));
+      s3.handle = bucket();
+      await codesOfEveryCall(location);
+      expect(roles.requests).to.have.length(3);
+    });
+
+    it("says that there is none, and quotes no answer", async () => {
+      expect(await codeOf(open({}, ROLE).list(""))).to.equal("BACKUP_DENIED");
+      roles.handle = (_, response) => response.end('{"SecretAccessKey": "role-secret"');
+      const { message } = await failure(
+        open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE).list(""),
+      );
+      expect(message).to.include("credentials=role").and.not.include("role-secret");
+    });
+  });
+});
