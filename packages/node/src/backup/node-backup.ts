@@ -47,7 +47,13 @@ export class NodeBackup {
   opened(serving: Serving): void {
     const { clusterId } = this.#host.formation.record;
     if (this.#destination === null || serving.data === null || clusterId === null) return;
-    this.member = new Backup({ ...this.#host, serving, folder: this.#destination.folder(clusterId) });
+    const founded = this.#founder?.ended ?? Promise.resolve();
+    this.member = new Backup({
+      ...this.#host,
+      serving,
+      founded,
+      folder: this.#destination.folder(clusterId),
+    });
   }
 
   async stop(how: { readonly isClean: boolean }): Promise<void> {

@@ -47,6 +47,8 @@ class Overtaken extends Error {}
  * does not keep the node from joining a cluster that exists.
  */
 export class EmptyFounder {
+  /** Resolves once this founder makes no more requests. It never rejects. */
+  ended = Promise.resolve();
   readonly #host: FounderHost;
   readonly #startMs = performance.now();
   #said: string | null = null;
@@ -62,7 +64,7 @@ export class EmptyFounder {
   /** Resolves after the first look at the location, or after a short time without an answer. */
   start(): Promise<void> {
     const first = this.#attempt();
-    this.#run(first).catch(this.#host.onFailed);
+    this.ended = this.#run(first).catch(this.#host.onFailed);
     return Promise.race([first.then(() => undefined), delay(UNREMARKED_MS, { ref: false })]);
   }
 

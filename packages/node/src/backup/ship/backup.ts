@@ -3,6 +3,7 @@ import { LogCorruptError } from "raft-ts";
 import type { Serving } from "../../group/serving.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { NodeOptions } from "../../settings/options.js";
+import { BackupError } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { Backlog } from "./backlog.js";
 import { Lane } from "./lane.js";
@@ -37,6 +38,8 @@ export interface BackupHost {
   readonly logger: Logger;
   readonly folder: Folder;
   readonly serving: Serving;
+  /** Resolves once the requests that the node made as an empty founder have settled. It never rejects. */
+  readonly founded: Promise<void>;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -66,6 +69,8 @@ export class Backup {
     this.#slowMs = Math.min(SLOW_PERIODS * options.backupEveryMs, SLOW_MS_MAX);
     this.#logLane = new Lane(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
     this.#snapshotLane = new Lane("taking and pruning the backup's snapshots", logger, this.#slowMs);
+    // A node that has joined meanwhile may still have a request hanging, which counts as one of its two (B5).
+    void this.#snapshotLane.run(() => host.founded);
   }
 
   get status(): BackupStatus {
@@ -111,7 +116,7 @@ export class Backup {
     this.#isStopping = true;
     if (!isClean || this.#shipper === null) return;
     const last = async (): Promise<void> => {
-      await this.#logLane.running;
+      while (this.#logLane.running !== null) await this.#logLane.running;
       await this.#logLane.run(() => this.#resign());
       await this.#snapshotLane.running;
     };
@@ -210,8 +215,11 @@ export class Backup {
     if (view === null || this.#last.look < this.#snapshotEndedMs) return;
     const why = this.#logLane.failure === null ? shipper.whySnapshot(view, options.backupKeepMs) : null;
     // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
-    const mayPrune = why === null || this.#snapshotLane.failure !== null;
-    const pruneMs = Math.min(RARE_PERIODS * this.#slowMs, options.backupKeepMs / 2);
+    const { failingSinceMs } = this.#snapshotLane;
+    const mayPrune = why === null || failingSinceMs !== null;
+    // Only a success ends a failure. An attempt may read a whole snapshot, so the pauses between attempts double.
+    const againMs = why === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
+    const pruneMs = Math.min(RARE_PERIODS * this.#slowMs, options.backupKeepMs / 2, againMs);
     const agreedMs = mayPrune && nowMs - this.#last.prune >= pruneMs ? serving.group.time.agreedMs() : null;
     if (agreedMs !== null) {
       this.#last.prune = nowMs;
@@ -229,11 +237,24 @@ export class Backup {
       if (reader === undefined) return;
       const { index } = reader.position;
       // The log is shipped meanwhile, so that the snapshot is continued as soon as it counts.
-      shipper.shipped ??= index;
+      shipper.beginAt(index);
       logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${why}`);
-      await upload(folder, reader, Math.floor(serving.group.time.nowMs()), options);
+      const whenLogged = (): Promise<void> => this.#shipUpTo(shipper, index);
+      await upload({ folder, reader, timeMs: shipper.nowMs(), whenLogged }, options);
     } finally {
       this.#snapshotEndedMs = performance.now();
     }
+  }
+
+  /** Members keep and ship only the entries after the newest snapshot, so those before it must be there first (B4). */
+  async #shipUpTo(shipper: Shipper, index: number): Promise<void> {
+    const isBehind = (): boolean => (shipper.shipped ?? index) < index;
+    while (isBehind() && this.#logLane.running !== null) await this.#logLane.running;
+    if (isBehind() && this.#shipper === shipper) await this.#logLane.run(() => this.#ship());
+    if (isBehind())
+      throw new BackupError(
+        "BACKUP_UNAVAILABLE",
+        `the log before the snapshot of index ${index} was not stored`,
+      );
   }
 }

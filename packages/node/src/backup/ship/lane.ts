@@ -9,6 +9,7 @@ export interface BackupFailure {
 /** Runs one task at a time, and remembers how the last one failed. A member has two lanes (B5). */
 export class Lane {
   failure: BackupFailure | null = null;
+  failingSinceMs: number | null = null;
   /** Is null while no task runs. It never rejects. */
   running: Promise<void> | null = null;
   startedMs = -Infinity;
@@ -46,6 +47,7 @@ export class Lane {
   #ended(failure: BackupFailure | null): void {
     const before = this.failure;
     this.failure = failure;
+    this.failingSinceMs = failure === null ? null : (this.failingSinceMs ?? performance.now());
     if (failure?.code === before?.code) return;
     if (failure === null) this.#logger.info(`${this.#doing} works again`);
     else this.#logger.error({ code: failure.code }, `${this.#doing} fails: ${failure.message}`);

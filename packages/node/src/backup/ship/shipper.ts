@@ -1,5 +1,7 @@
+import { performance } from "@raftkv/protocol/timers";
 import type { Store } from "@raftkv/store";
 import { VERSION } from "../../base/version.js";
+import { readableData } from "../../group/serving.js";
 import type { Serving } from "../../group/serving.js";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
@@ -23,11 +25,31 @@ export class Shipper {
   #agreed: string | null = null;
   /** The index of a damaged log object, which only a later snapshot can bridge. */
   #damagedIndex = 0;
+  /** The cluster's time minus the monotonic clock, as last seen while this member led. */
+  #offsetMs: number;
 
   constructor(folder: Folder, serving: Serving) {
     this.term = serving.group.term;
     this.#folder = folder;
     this.#serving = serving;
+    this.#offsetMs = serving.group.time.nowMs() - performance.now();
+  }
+
+  /**
+   * Returns the time for an object's name. A restore to a later time takes all of that object, so no stamp in it may be
+   * later (B8). A deposed leader has only its own wall clock, which may be wrong, so it counts on from its term.
+   */
+  nowMs(): number {
+    const { group } = this.#serving;
+    if (group.leads) this.#offsetMs = group.time.nowMs() - performance.now();
+    const machine = readableData(this.#serving)?.machine;
+    const stampMs = machine === undefined ? 0 : machine.calendar.originMs + machine.logTimeMs;
+    return Math.round(Math.max(stampMs, performance.now() + this.#offsetMs));
+  }
+
+  /** Lets the log begin at a snapshot, unless it continues. It includes the snapshot's entry, for B3 to compare. */
+  beginAt(index: number): void {
+    this.shipped ??= Math.max(index - 1, Math.min(index, this.#baseIndex));
   }
 
   /**
@@ -44,9 +66,10 @@ export class Shipper {
     if (highestIndex > commitIndex)
       throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
     if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
-    // The log goes on even behind a damaged snapshot, because a replay can start from an older one.
-    const from = end?.index ?? this.shipped ?? (highestIndex === 0 ? -1 : highestIndex);
-    if (from >= this.#baseIndex) this.shipped = from;
+    // The log goes on even behind a damaged snapshot, because a replay can start from an older one. Beyond a gap, it
+    // continues a snapshot that an earlier leader may still be storing.
+    const from = [end?.index ?? 0, highestIndex].find((index) => index > 0 && index >= this.#baseIndex);
+    this.shipped = from ?? this.shipped;
     return true;
   }
 
@@ -77,9 +100,9 @@ export class Shipper {
 
   /** Stores the entries that have been applied so far (B1). Each object begins with the one before it (B2). */
   async ship(store: Store, onStored: (object: Stored) => void): Promise<void> {
-    const { group, log } = this.#serving;
+    const { log } = this.#serving;
     const [{ index: applied }, { revision }] = [store.applied, store];
-    const timeMs = Math.floor(group.time.nowMs());
+    const timeMs = this.nowMs();
     while (this.shipped !== null && this.shipped < applied) {
       const first = this.shipped === this.#baseIndex ? this.shipped + 1 : this.shipped;
       const entries = await readEntries(log, first, applied);

@@ -14,11 +14,17 @@ const ATTEMPTS = 4;
 /** An open snapshot keeps the store from freeing space, so it is given up if one part takes this long. */
 const PART_MS_MAX = 10 * 60_000;
 
+export interface Upload {
+  readonly folder: Folder;
+  readonly reader: SnapshotReader;
+  readonly timeMs: number;
+  /** Resolves once the backup has the log up to the snapshot, and rejects if it may never get it. */
+  readonly whenLogged: () => Promise<void>;
+}
+
 /** Stores a snapshot in parts, and then the manifest that makes it count (B1). It closes `reader`. */
 export async function upload(
-  folder: Folder,
-  reader: SnapshotReader,
-  timeMs: number,
+  { folder, reader, timeMs, whenLogged }: Upload,
   { backupEveryMs, name: node, snapshotBytesPerSecond }: NodeOptions,
 ): Promise<void> {
   const { index, revision } = reader.position;
@@ -62,6 +68,7 @@ export async function upload(
       bytes += piece.length;
     });
     await storePart();
+    await whenLogged();
   } catch (error) {
     // The parts would keep a full location full. If they cannot be removed now, pruning removes them later.
     await folder.remove(parts).catch(() => undefined);

@@ -37,7 +37,8 @@ export async function look(folder: Folder, known: View | null): Promise<View> {
 
 export function withLogs(view: View, logs: readonly Stored[]): View {
   const added = logs.filter(({ index }) => index > view.highestIndex);
-  const lastLog = added.at(-1) ?? view.lastLog;
+  // An object that ends at the snapshot adds nothing, but it shows whose history this is (B3).
+  const lastLog = logs.findLast(({ index }) => index >= view.highestIndex) ?? view.lastLog;
   return {
     snapshot: view.snapshot,
     end: view.end && reach(view.end, logs),
