@@ -6,3 +6,10 @@ export { loadBetween } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
 export { keyFileOf } from "./settings/backup-keys.js";
 export { locationOf } from "./settings/backup-location.js";
+// The simulator bundles these from their sources, and needs only their types.
+export type { Destination } from "./backup/destination.js";
+export type { unseal } from "./backup/format/seal.js";
+export type { Location } from "./backup/location/location.js";
+export type { ClusterBackup, Point, catalogOf } from "./backup/replay/catalog.js";
+export type { Work, replayTo } from "./backup/replay/to-point.js";
+export type { verify } from "./backup/replay/verify.js";

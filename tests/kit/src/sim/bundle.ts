@@ -9,6 +9,12 @@ export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
 export const PER_PROCESS = ["packages/store/src/read/scan-turns.ts"];
+/** The simulated location takes the place of this module, which chooses between a directory and S3. */
+const OPEN_LOCATION = {
+  file: "packages/node/src/backup/location/open-location.ts",
+  code: `import { BackupError } from "../errors.js";
+    export const openLocation = (url) => __simulator.bucket().open(url, (code, text) => new BackupError(code, text));`,
+};
 
 /** Changes a source file before it is bundled. Mutants, marks and small thresholds are patches. */
 export interface Patch {
@@ -48,6 +54,12 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     export { etcdApi } from ${source("packages/etcd/src/etcd-api.ts")};
     export * as etcd from ${source("packages/etcd/src/index.ts")};
     export * as client from ${source("packages/client/src/index.ts")};
+    import { Destination } from ${source("packages/node/src/backup/destination.ts")};
+    import { unseal } from ${source("packages/node/src/backup/format/seal.ts")};
+    import { catalogOf } from ${source("packages/node/src/backup/replay/catalog.ts")};
+    import { replayTo } from ${source("packages/node/src/backup/replay/to-point.ts")};
+    import { verify } from ${source("packages/node/src/backup/replay/verify.ts")};
+    export const backup = { Destination, catalogOf, replayTo, unseal, verify };
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   // Tests that only share a helper with simulated ones need not load the bundler.
   const { rolldown } = await import("rolldown");
@@ -92,6 +104,7 @@ function fromSources(entry: string, patches: readonly Patch[]): Plugin {
       if (id === "\0entry") return entry;
       if (!id.endsWith(".ts")) return null;
       const file = relative(ROOT, id);
+      if (file === OPEN_LOCATION.file) return OPEN_LOCATION.code;
       let code = readFileSync(id, "utf8").replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id)));
       for (const patch of patches) {
         if (patch.file !== file) continue;

@@ -2,6 +2,7 @@ import type { Client, ConnectOptions } from "@raftkv/client";
 import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode, Service } from "@raftkv/node";
 import { metricIn } from "../metric.js";
 import { until } from "../until.js";
+import { BACKUP, SimulatedBackup, mountKey } from "./backup.js";
 import { getPage } from "./modules/http.js";
 import type { Page } from "./modules/http.js";
 import type { Product } from "./product.js";
@@ -37,6 +38,7 @@ export class SimulatedCluster {
   readonly world: World;
   readonly product: Product;
   readonly driver: Process;
+  readonly backup: SimulatedBackup;
   /** The machine of each member that was planned and has not been forgotten. */
   readonly machines = new Map<string, Machine>();
   /** Each member's settings, which its next start uses. */
@@ -61,6 +63,7 @@ export class SimulatedCluster {
   ) {
     this.world = world;
     this.product = product;
+    this.backup = new SimulatedBackup(world, product);
     this.parts = { protocols: [product.etcdApi] };
     this.partsOf = new Map(Object.entries(partsOf));
     this.#common = { ...DEFAULTS, ...settings };
@@ -127,6 +130,9 @@ export class SimulatedCluster {
 
   /** Starts a node's process, and does not wait for anything. */
   launch(name: string): void {
+    // The driver parses the settings, so it needs the key too.
+    if (this.settings.get(name)?.backupKeyFile === BACKUP.backupKeyFile)
+      for (const { disk } of [this.driver.machine, this.machine(name)]) mountKey(disk);
     const options = this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
     const process = this.machine(name).spawn((error) => this.onFailed(name, error));
     const { protocols = [], ...parts } = { ...this.parts, ...this.partsOf.get(name) };

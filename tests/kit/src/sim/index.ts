@@ -1,3 +1,4 @@
+export { BACKUP } from "./backup.js";
 export { addBalancer, deadAddress } from "./balancer.js";
 export { ROOT, bundle, misfitOf } from "./bundle.js";
 export type { Bundle, Patch } from "./bundle.js";
@@ -8,6 +9,7 @@ export { WebSocket as SimulatedWebSocket } from "./modules/ws.js";
 export { loadProduct } from "./product.js";
 export type { Product } from "./product.js";
 export { formatLine, simulate } from "./simulate.js";
+export type { BucketRequest, Trouble } from "./system/bucket.js";
 export { ROOMY_BYTES } from "./system/disk.js";
 export { Directory, File } from "./system/inodes.js";
 export { LevelRecords } from "./system/level-records.js";

@@ -5,10 +5,12 @@ import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import type * as ClientLibrary from "@raftkv/client";
 import type { NodeParts, RunningNode, parseNodeOptions } from "@raftkv/node";
+import type { Destination, catalogOf, replayTo, unseal, verify } from "@raftkv/node/internal/light";
 import { ROOT } from "./bundle.js";
 import type { Bundle } from "./bundle.js";
 import { collectDefaultMetrics, random, workerThreads } from "./modules/others.js";
 import { GLOBALS, PURE, STAND_INS } from "./modules/seams.js";
+import type { Bucket } from "./system/bucket.js";
 import { currentProcess, runningWorld } from "./system/world.js";
 
 const SCRIPT_NAME = "simulated-product";
@@ -26,6 +28,13 @@ interface Exports<Guest> {
   /** The exports of `@raftkv/etcd`. That package depends on the kit, so a test has to name the type itself. */
   readonly etcd: unknown;
   readonly client: typeof ClientLibrary;
+  readonly backup: {
+    readonly Destination: typeof Destination;
+    readonly catalogOf: typeof catalogOf;
+    readonly replayTo: typeof replayTo;
+    readonly verify: typeof verify;
+    readonly unseal: typeof unseal;
+  };
   readonly guest: Guest;
 }
 
@@ -62,6 +71,7 @@ export function loadProduct<Guest>(
   const simulator = {
     random,
     local: <T>(create: () => T): T => currentProcess().local(create),
+    bucket: (): Bucket => currentProcess().world.bucket,
     lagMs: (): number => (random() < LAG_CHANCE ? random() * currentProcess().machine.applyLagMs : 0),
     mark: (name: string): void => runningWorld()?.mark(name),
     variable: (name: string, set: (draw: number) => void): void => void variables.set(name, set),

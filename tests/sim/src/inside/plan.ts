@@ -1,18 +1,20 @@
 // Draws everything about a run that is fixed before it starts. Each seed leaves out many workloads and faults, so that
 // the remaining ones meet each other often (swarm testing).
 import type { Random } from "@raftkv/kit";
-import { CLUSTER_FILE } from "@raftkv/kit/sim";
+import { BACKUP, CLUSTER_FILE } from "@raftkv/kit/sim";
 import type { Machine, SimulatedClusterOptions, World } from "@raftkv/kit/sim";
 import type { Overrides } from "../outcome.js";
 import { FAULTS } from "./faults/all.js";
 import { ambush } from "./faults/ambush.js";
 import type { Fault } from "./faults/fault.js";
+import { location } from "./faults/location.js";
 import { logDamage, wipe } from "./faults/losses.js";
 import { WORKLOADS, compatible } from "./workloads/all.js";
 import type { Workload } from "./workloads/workload.js";
 
 const KIB = 1024;
 const AUTO_SHARE = 0.3;
+const BACKUP_SHARE = 0.4;
 const GROWN_SHARE = 0.25;
 /** The checkers of leases and of ages allow for a drift of one percent. */
 const DRIFT_MAX = 0.004;
@@ -57,6 +59,8 @@ export interface Plan {
   readonly cluster: Required<Omit<SimulatedClusterOptions, "partsOf">>;
   /** Whether the nodes run with --auto. */
   readonly isAuto: boolean;
+  /** Whether the nodes run with --backup-to. */
+  readonly hasBackup: boolean;
   /** See `Overrides.isBrief`. */
   readonly isBrief: boolean;
   readonly electionTimeoutMs: number;
@@ -94,11 +98,15 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const hasGrown = !isBrief && random.chance(GROWN_SHARE);
   // The first member lists only itself, so only this file keeps it from beginning anew while it is cut off (R33).
   if (hasGrown) Object.assign(settings, { clusterFile: CLUSTER_FILE });
+  const hasBackup = overrides.faults.includes(location.name) || (!isBrief && random.chance(BACKUP_SHARE));
+  if (hasBackup) Object.assign(settings, drawBackup(random, isAuto));
+  if (hasBackup && random.chance(0.85) && !faults.includes(location)) faults.push(location);
   // Only the successor of a witness is added as one, and beside a witness no member with data is replaced in place.
   const witnessShare = isBrief ? Number(overrides.faults.includes("member")) : 0.2;
   return {
     isBrief,
     isAuto,
+    hasBackup,
     cluster: {
       nodes,
       witnesses: !hasGrown && random.chance(witnessShare) ? 1 : 0,
@@ -163,7 +171,19 @@ function drawSettings(random: Random): Record<string, string | number> {
   };
 }
 
-export function drawNetwork({ network }: World, random: Random): void {
+function drawBackup(random: Random, isAuto: boolean): Record<string, string | number | boolean> {
+  return {
+    ...BACKUP,
+    backupEveryMs: random.pick([50, 100, 300]),
+    backupKeepMs: random.pick([1_000, 4_000, 3_600_000, 3_600_000]),
+    // No seed loses a majority, so no node may ever restore (B11).
+    ...(isAuto && { autoRestore: random.chance(0.5) }),
+    ...(random.chance(0.15) && { logKeepSnapshotBytes: random.pick([0, 16]) * KIB }),
+  };
+}
+
+export function drawNetwork({ bucket, network }: World, random: Random): void {
+  bucket.latencyMs = random.magnitude(0.5, 30);
   network.latencyMs = random.magnitude(0.05, 10);
   network.slowPacketChance = random.pick([0, 0.001, 0.02]);
   network.bytesPerMs = random.pick([1_000, 100_000]);

@@ -4,6 +4,8 @@ import { until } from "@raftkv/kit";
 import { SimulatedCluster, World, pause } from "@raftkv/kit/sim";
 import type { Line, Product } from "@raftkv/kit/sim";
 import type { Outcome, Overrides } from "../outcome.js";
+import { BackupAudit } from "./backup/audit.js";
+import { checkRestores } from "./backup/restores.js";
 import { SimulatedLoad } from "./clients.js";
 import { last } from "./faults/fault.js";
 import type { Scene } from "./faults/fault.js";
@@ -47,9 +49,11 @@ export async function runSeed(
   const ledger = new Ledger(world);
   reportTo(world, ledger);
   const operator = new Operator(cluster, plan, random.fork());
+  const audit = plan.hasBackup ? new BackupAudit(cluster, ledger, operator) : null;
   world.onLine = (line) => {
     onLine(line);
     operator.read(line);
+    audit?.read(line);
   };
   const watchOver = (): void => {
     if (world.nowMs > RUN_MS_MAX || world.callbacks > CALLBACKS_MAX)
@@ -71,6 +75,9 @@ export async function runSeed(
         judged,
       ).finally(() => (operations = load.spans.length));
       load.checkDeadlines();
+      if (audit === null) return;
+      await audit.finish();
+      await checkRestores(cluster, ledger, random.fork());
     });
   } catch (error) {
     failure = product.locate((error as Error).stack ?? String(error));
@@ -176,9 +183,9 @@ async function compareReplicas(cluster: SimulatedCluster): Promise<void> {
   throw new Error(`the replicas differ at one index: ${hashes.join(", ")}`);
 }
 
-function describe({ cluster, faults, isAuto, workloads }: Plan): string {
+function describe({ cluster, faults, hasBackup, isAuto, workloads }: Plan): string {
   const names = (list: readonly { readonly name: string }[]): string =>
     list.map(({ name }) => name).join(",") || "none";
   const witness = cluster.witnesses > 0 ? " with a witness" : "";
-  return `${cluster.nodes} nodes${cluster.hasGrown ? ", grown from one" : witness}${isAuto ? ", --auto" : ""}; workloads ${names(workloads)}; faults ${names(faults)}`;
+  return `${cluster.nodes} nodes${cluster.hasGrown ? ", grown from one" : witness}${isAuto ? ", --auto" : ""}${hasBackup ? ", --backup-to" : ""}; workloads ${names(workloads)}; faults ${names(faults)}`;
 }

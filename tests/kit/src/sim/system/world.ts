@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { Random } from "../../random.js";
+import { Bucket } from "./bucket.js";
 import { Heap } from "./heap.js";
 import type { Timed } from "./heap.js";
 import { Network } from "./network.js";
@@ -43,6 +44,8 @@ export function currentProcess(): Process {
 export class World {
   readonly random: Random;
   readonly network: Network;
+  /** The location of the continuous backup. */
+  readonly bucket: Bucket;
   readonly lines: Line[] = [];
   /** How often each mark was reached. */
   readonly marks = new Map<string, number>();
@@ -63,6 +66,7 @@ export class World {
   constructor(seed: number) {
     this.random = new Random(seed);
     this.network = new Network(this);
+    this.bucket = new Bucket(this);
   }
 
   /** Schedules an event outside of any process, such as a packet's arrival. `run` must not settle a promise. */

@@ -4,6 +4,7 @@ import { comeback, crashLoop, election, pileUp } from "./combined.js";
 import { diskFull, diskStall, flip, tornWrite } from "./disks.js";
 import type { Fault } from "./fault.js";
 import { clientLink, delay, lane, oneWay, partition, reset, starve } from "./links.js";
+import { location } from "./location.js";
 import { logDamage, wipe } from "./losses.js";
 import { leases, member, transfer } from "./members.js";
 import { clock, crowded, dissent, kill, lag, powerLoss, stall, stop } from "./processes.js";
@@ -38,5 +39,6 @@ export const FAULTS: readonly Fault[] = [
   member,
   wipe,
   logDamage,
+  location,
   ambush,
 ];

@@ -1,0 +1,125 @@
+import { createHash } from "node:crypto";
+import type { ClusterBackup, Destination, Point, Work, verify } from "@raftkv/node/internal/light";
+import type { Store } from "@raftkv/store";
+import type { Product } from "./product.js";
+import type { Bucket, BucketRequest } from "./system/bucket.js";
+import type { Disk } from "./system/disk.js";
+import { File } from "./system/inodes.js";
+import type { Process } from "./system/process.js";
+import { currentProcess } from "./system/world.js";
+import type { World } from "./system/world.js";
+
+/** With these settings, a node backs up to the simulated location. */
+export const BACKUP = { backupTo: "/backup", backupKeyFile: "/backup.key" };
+const KEY = Buffer.alloc(32, 7);
+const OUTSTANDING_MAX = 2;
+const MANIFEST = /^(\w+)\/snapshots\/(\d+)-.*-(\w+)$/;
+const WORK: Work = {
+  directory: "/replay",
+  onProgress: () => undefined,
+  onWarning: () => undefined,
+};
+
+/** Gives a disk the key file, as a Secret that is mounted at every start does. */
+export function mountKey(disk: Disk): void {
+  if (disk.find(BACKUP.backupKeyFile) !== undefined) disk.remove(BACKUP.backupKeyFile);
+  const file = new File();
+  file.write(Buffer.from(KEY.toString("hex")), 0);
+  disk.link(file, BACKUP.backupKeyFile);
+}
+
+/** Watches the requests to the location, and fails the run if one breaks B1 or B5. It also reads the backup. */
+export class SimulatedBackup {
+  /** These two are called in the process that makes the request. */
+  onPut: (name: string) => void = () => undefined;
+  onRemove: (names: readonly string[]) => void = () => undefined;
+  /** Is called outside of any process, when an object has been stored. */
+  onStored: (name: string) => void = () => undefined;
+  readonly #world: World;
+  readonly #product: Product;
+  /** A digest of the contents of every object that was ever sent. A second attempt has another salt. */
+  readonly #digests = new Map<string, string>();
+  readonly #stored = new Set<string>();
+  readonly #outstanding = new WeakMap<Process, number>();
+
+  constructor(world: World, product: Product) {
+    this.#world = world;
+    this.#product = product;
+    world.bucket.onRequest = (request) => this.#watch(request);
+    world.bucket.onStored = (name) => {
+      this.#stored.add(name);
+      this.onStored(name);
+    };
+  }
+
+  get bucket(): Bucket {
+    return this.#world.bucket;
+  }
+
+  /** Lists the clusters in the location, in the order in which they were last written. */
+  catalog(): Promise<ClusterBackup[]> {
+    return this.#product.backup.catalogOf(this.#destination().location);
+  }
+
+  /** Lists the cluster that was written last. */
+  async latest(): Promise<ClusterBackup> {
+    const backup = (await this.catalog()).at(-1);
+    if (backup === undefined) throw new Error("the location holds no backup");
+    return backup;
+  }
+
+  /** Does what `raftkv backup verify --all` does. */
+  async verify(): ReturnType<typeof verify> {
+    const backup = await this.latest();
+    return this.#product.backup.verify(this.#destination().folder(backup.clusterId), backup, true, WORK);
+  }
+
+  /** Replays the backup to a point, and returns what `look` finds in that store. */
+  async restore<T>(point: Point, look: (store: Store) => Promise<T> | T): Promise<T> {
+    const backup = await this.latest();
+    const folder = this.#destination().folder(backup.clusterId);
+    const { replay } = await this.#product.backup.replayTo(folder, backup, point, WORK);
+    try {
+      return await look(replay.store);
+    } finally {
+      await replay.close();
+    }
+  }
+
+  #destination(): Destination {
+    return new this.#product.backup.Destination(BACKUP.backupTo, BACKUP.backupKeyFile, {});
+  }
+
+  #watch({ bytes, kind, machine, names }: BucketRequest): (() => void) | undefined {
+    const [name = ""] = names;
+    if (kind === "remove") this.onRemove(names);
+    if (bytes !== null) this.#checkPut(name, this.#product.backup.unseal([KEY], name, bytes));
+    // A replay reads ahead, but its process has no log that a hanging mount could hold up.
+    const isReplay = kind === "get" && machine.disk.find("/data/auto-restore") !== undefined;
+    if (isReplay || machine.name === "driver") return undefined;
+    const process = currentProcess();
+    const count = (change: number): number => {
+      const outstanding = (this.#outstanding.get(process) ?? 0) + change;
+      this.#outstanding.set(process, outstanding);
+      return outstanding;
+    };
+    if (count(1) > OUTSTANDING_MAX) this.#fail(`has a third request outstanding: ${kind} ${name} (B5)`);
+    return () => void count(-1);
+  }
+
+  #checkPut(name: string, contents: Buffer): void {
+    const digest = createHash("sha1").update(contents).digest("hex");
+    if ((this.#digests.get(name) ?? digest) !== digest) this.#fail(`changes the object ${name} (B1)`);
+    this.#digests.set(name, digest);
+    const [, clusterId, index, id] = MANIFEST.exec(name) ?? [];
+    const { parts = 0 } = id === undefined ? {} : (JSON.parse(contents.toString()) as { parts: number });
+    for (let number = 1; number <= parts; number += 1)
+      if (!this.#stored.has(`${clusterId}/parts/${index}-${id}-${number}`))
+        this.#fail(`stores ${name} before its part ${number} (B1)`);
+    this.onPut(name);
+  }
+
+  #fail(text: string): void {
+    this.#world.fail(new Error(`${currentProcess().machine.name} ${text}`));
+  }
+}
