@@ -1,6 +1,7 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../data-dir/identity.js";
+import { STILL_HELD } from "./founding-hold.js";
 import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";
 
@@ -14,8 +15,7 @@ export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefu
   const { formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
   const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
-  if (hold.reason !== null && peer.clusterId === null)
-    return refusal(`${record.name} founds no cluster before it has settled what its backup holds`);
+  if (hold.reason !== null && peer.clusterId === null) return refusal(`${record.name} ${STILL_HELD}`);
   if (lostCluster !== null && peer.clusterId === null)
     return refusal(
       `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster)}`,

@@ -11,7 +11,6 @@ import { Callers } from "./callers.js";
 import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
-import { FoundingHold } from "./founding-hold.js";
 import { Founding, hasSameFounders } from "./founding.js";
 import { hasMissedRemoval, identityOf, lists } from "./member-lists.js";
 import { withPeer } from "./member-records.js";
@@ -42,7 +41,6 @@ export interface FormationContext extends RosterContext {
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
-  readonly hold = new FoundingHold();
   readonly callers = new Callers(() => this.#formWhenComplete());
   /** Null without --auto. */
   readonly #founding: Founding | null;

@@ -4,6 +4,8 @@ import type { NodeRecord } from "../data-dir/identity.js";
 
 /** A held node refuses the other founders, who call again within 1.5 s. Older news than this may be outdated. */
 const HEARD_MS = 5_000;
+/** A held node's refusal ends with these words, by which the other founders know that they only have to wait. */
+export const STILL_HELD = "founds no cluster before it has settled what its backup holds";
 
 /** Keeps an empty node from founding a cluster while a backup may exist, and notes who else has no cluster (B10). */
 export class FoundingHold {

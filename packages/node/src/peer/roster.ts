@@ -4,6 +4,7 @@ import type { Configuration, MemberEntry, Term } from "raft-ts";
 import { saveRecord } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
 import type { NodeOptions } from "../settings/options.js";
+import { FoundingHold } from "./founding-hold.js";
 import { isSame, withUncommitted } from "./member-lists.js";
 import type { Members } from "./member-lists.js";
 import { entriesOf, recordsOf, withKnownClients } from "./member-records.js";
@@ -22,6 +23,7 @@ export interface RosterContext {
  * stored in node.json and sent in every handshake, so that a joining or outdated node can find the others.
  */
 export class Roster {
+  readonly hold = new FoundingHold();
   readonly standing: Standing;
   /** Whether this server is a voter in the newest configuration that it knows to be committed. */
   isVoter = false;
@@ -36,7 +38,7 @@ export class Roster {
   #removed: ReadonlySet<string> = new Set();
 
   constructor(options: NodeOptions, record: NodeRecord, context: RosterContext) {
-    this.standing = new Standing(options.auto === true);
+    this.standing = new Standing(options.auto === true, this.hold);
     this.#dataDir = options.dataDir;
     this.#context = context;
     this.#record = record;

@@ -1,6 +1,8 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { NodeRecord } from "../data-dir/identity.js";
+import { STILL_HELD } from "./founding-hold.js";
+import type { FoundingHold } from "./founding-hold.js";
 
 /** A refused connection is dialled again within 1.5 s, so a refusal that has not been repeated by then is over. */
 const FRESH_MS = 3_000;
@@ -19,13 +21,15 @@ export interface Refused {
 /** Remembers the other members' recent refusals of this node, so that its probes can report them. */
 export class Standing {
   readonly #isAuto: boolean;
+  readonly #hold: FoundingHold;
   readonly #refusals = new Map<string, Omit<Refused, "isWaiting"> & { readonly atMs: number }>();
   /** The members that had no cluster at their last handshake. */
   readonly #empty = new Set<string>();
   #patientUntilMs = 0;
   #welcomedAtMs = -Infinity;
 
-  constructor(isAuto: boolean) {
+  constructor(isAuto: boolean, hold: FoundingHold) {
+    this.#hold = hold;
     this.#isAuto = isAuto;
   }
 
@@ -69,7 +73,12 @@ export class Standing {
       refusals.find(({ code }) => code === "NOT_REPLACED" || code === "WRONG_KIND") ??
       refusals[0];
     if (refusal === undefined) return null;
-    const isWaiting = this.#isAuto && performance.now() < this.#patientUntilMs;
+    // Founders refuse each other for as long as a restore takes, and a liveness probe must not make it start over (B11).
+    const isHeld = record.clusterId === null && this.#hold.reason !== null && !this.#hold.seesCluster;
+    const isWaiting =
+      isHeld ||
+      refusal.message.endsWith(STILL_HELD) ||
+      (this.#isAuto && performance.now() < this.#patientUntilMs);
     return { code: refusal.code, message: refusal.message, isWaiting };
   }
 
