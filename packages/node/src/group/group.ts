@@ -46,6 +46,7 @@ export class Group {
   #turnScheduled = false;
   #stopped = false;
   #committed = 0;
+  #lasting = 0;
 
   constructor(host: GroupHost, recovered: RecoveredGroup) {
     this.#host = host;
@@ -101,6 +102,11 @@ export class Group {
   /** The number of client commands applied since the node started. */
   get commandsCommitted(): number {
     return this.#committed;
+  }
+
+  /** The number of those commands whose effect a restore keeps. It drops the sessions and renews the leases. */
+  get lastingCommands(): number {
+    return this.#lasting;
   }
 
   get pendingWrites(): number {
@@ -362,7 +368,10 @@ export class Group {
 
   #answer(index: LogIndex, term: Term, result: CommandResult | null): void {
     this.#parts.duties.applied(index, term);
-    if (result !== null && !isOwn(result)) this.#committed += 1;
+    if (result !== null && !isOwn(result)) {
+      this.#committed += 1;
+      if (!isFleeting(result)) this.#lasting += 1;
+    }
     this.#parts.writes.applied(index, term, result, this.#lost);
   }
 
@@ -374,4 +383,13 @@ export class Group {
     this.#stopped = true;
     this.#host.onFailed(error);
   }
+}
+
+function isFleeting({ kind }: CommandResult): boolean {
+  return (
+    kind === "leaseKeepAlive" ||
+    kind === "sessionKeepAlive" ||
+    kind === "sessionOpen" ||
+    kind === "sessionClose"
+  );
 }

@@ -17,7 +17,7 @@ export class Backlog {
     return this.#steps.at(-1)?.index ?? 0;
   }
 
-  /** @param changes is a count that moves with every entry that a user would miss, unlike a clock's or a hash check's. */
+  /** @param changes is a count that moves with every entry that a user would miss, unlike a keep-alive or a hash check. */
   applied(index: number, changes: number, nowMs: number): void {
     if (changes === this.#changes) return;
     this.#changes = changes;
