@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { ClusterBackup, Destination, Point, Work, verify } from "@raftkv/node/internal/light";
 import type { Store } from "@raftkv/store";
+import { SimulatedDate } from "./modules/others.js";
 import type { Product } from "./product.js";
 import type { Bucket, BucketRequest } from "./system/bucket.js";
 import type { Disk } from "./system/disk.js";
@@ -71,19 +72,24 @@ export class SimulatedBackup {
   /** Does what `raftkv backup verify --all` does. */
   async verify(): ReturnType<typeof verify> {
     const backup = await this.latest();
-    return this.#product.backup.verify(this.#destination().folder(backup.clusterId), backup, true, WORK);
+    return this.#product.backup.verify(this.folder(backup.clusterId), backup, true, WORK);
   }
 
   /** Replays the backup to a point, and returns what `look` finds in that store. */
   async restore<T>(point: Point, look: (store: Store) => Promise<T> | T): Promise<T> {
     const backup = await this.latest();
-    const folder = this.#destination().folder(backup.clusterId);
-    const { replay } = await this.#product.backup.replayTo(folder, backup, point, WORK);
+    const own = point instanceof Date ? new SimulatedDate(point.getTime()) : point;
+    const { replay } = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, WORK);
     try {
       return await look(replay.store);
     } finally {
       await replay.close();
     }
+  }
+
+  /** Returns a cluster's folder, which reads and writes objects with the key. */
+  folder(clusterId: string): ReturnType<Destination["folder"]> {
+    return this.#destination().folder(clusterId);
   }
 
   #destination(): Destination {

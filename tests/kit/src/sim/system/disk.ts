@@ -4,6 +4,7 @@ import type { Random } from "../../random.js";
 import { systemError } from "./errors.js";
 import { Directory, File } from "./inodes.js";
 import type { Inode } from "./inodes.js";
+import { LevelRecords } from "./level-records.js";
 import type { Process } from "./process.js";
 import type { World } from "./world.js";
 
@@ -144,10 +145,36 @@ export class Disk {
     return isRecursive ? (first ?? path) : undefined;
   }
 
+  /** Returns a disk with the same contents, all durable, as the snapshot of a virtual machine does. */
+  copy(): Disk {
+    const disk = new Disk(this.#world);
+    copyInto(disk.root, this.root, this.#random);
+    return disk;
+  }
+
   losePower(): void {
     this.stalledUntilMs = 0;
     this.root.losePower(this.#random);
   }
+}
+
+function copyInto(copy: Directory, { attachment, entries }: Directory, random: Random): Directory {
+  for (const [name, inode] of entries)
+    copy.change([name, inode instanceof File ? copyOf(inode) : copyInto(new Directory(), inode, random)]);
+  copy.sync(copy.version);
+  if (!(attachment instanceof LevelRecords)) return copy;
+  const records = new LevelRecords();
+  records.write(attachment.records.slice(), true, random);
+  copy.attachment = records;
+  return copy;
+}
+
+function copyOf(file: File): File {
+  const [copy, bytes] = [new File(), Buffer.alloc(file.size)];
+  file.read(bytes, 0);
+  copy.write(bytes, 0);
+  copy.sync(copy.version);
+  return copy;
 }
 
 export function fileOf(inode: Inode): File {

@@ -1,0 +1,262 @@
+import { byTier, until } from "@raftkv/kit";
+import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { AMPLE_MS, AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
+import { SHORT_PERIODS, backedUp, expectSound, linesLike, writeFor } from "../support/simulated-backup.js";
+
+const WAITING = { ...SHORT_PERIODS, ...AUTO };
+const RESTORING = { ...WAITING, autoRestore: true };
+const WITH_FILE = { ...RESTORING, clusterFile: CLUSTER_FILE };
+const BEGINS = /it is restoring cluster .*: 0% replayed/;
+const BUMP_MIN = 10 ** 10;
+
+/** Writes a key that the backup gets, and then one that it does not. Returns the last revision that a client has seen. */
+async function writeAndLoseAll(cluster: SimulatedCluster, value: string): Promise<number> {
+  const client = await cluster.connect();
+  await writeFor(cluster, client, 1_000, 100);
+  await client.put("kept", value);
+  await backedUp(cluster);
+  const end = cluster.backup.bucket.impair({ kind: "fails" });
+  const { revision } = await client.put("lost", value);
+  await client.close();
+  for (const name of cluster.names) cluster.wipe(name);
+  end();
+  return revision;
+}
+
+function launchAll(cluster: SimulatedCluster): void {
+  for (const name of cluster.names) cluster.launch(name);
+}
+
+async function expectRestored(cluster: SimulatedCluster, value: string, seen: number): Promise<void> {
+  await allVote(cluster);
+  const client = await cluster.connect();
+  expect((await client.get("kept"))?.text()).to.equal(value);
+  expect(await client.get("lost")).to.equal(null);
+  expect((await client.put("next", value)).revision).to.be.above(seen + BUMP_MIN / 2);
+  const { code } = (await client.get("kept", { revision: seen - 1 }).catch((error: unknown) => error)) as {
+    code?: string;
+  };
+  expect(code).to.equal("COMPACTED");
+  await client.close();
+  const statuses = await cluster.converged();
+  expect(new Set(statuses.map(({ clusterId, stateHash }) => `${clusterId} ${stateHash}`)).size).to.equal(1);
+  for (const name of cluster.names) expect(cluster.files(name)).not.to.include("auto-restore");
+  await backedUp(cluster);
+  await expectSound(cluster);
+}
+
+async function expectNoCluster(cluster: SimulatedCluster, ...names: string[]): Promise<void> {
+  await pause(AMPLE_MS);
+  for (const name of names) expect((await cluster.status(name)).clusterId, name).to.equal(null);
+  expect(linesLike(cluster, BEGINS), "restores").to.equal(0);
+}
+
+/** Cuts a founder's power a few disk operations after a random step of its restore, and starts it again. */
+function sabotage(cluster: SimulatedCluster, times: number): void {
+  const { driver, world } = cluster;
+  const random = world.random.fork();
+  let left = times;
+  const strikeSoon = (name: string, withinMs: number): void => {
+    const machine = cluster.machine(name);
+    const { process } = machine;
+    world.at(world.nowMs + random.fraction() * withinMs, () => {
+      if (left === 0 || process === null || machine.process !== process) return;
+      left -= 1;
+      world.tell("fault", `${name} loses power`);
+      machine.losePower();
+      driver.post(() => void pause(random.magnitude(1, 2_000)).then(() => cluster.launch(name)));
+    });
+  };
+  world.onLine = ({ source, text }) => {
+    if (/it is restoring cluster .*: 100% replayed/.test(text)) strikeSoon(source, 40);
+    else if (/it is restoring|restored cluster/.test(text) && random.chance(0.15)) strikeSoon(source, 10);
+  };
+}
+
+describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", () => {
+  const kinds: Record<string, SimulatedClusterOptions> = {
+    "three members": { settings: RESTORING },
+    "one member": { nodes: 1, settings: RESTORING },
+    "a witness": { witnesses: 1, settings: RESTORING },
+    "cluster files": { settings: WITH_FILE },
+  };
+  for (const [kind, options] of Object.entries(kinds)) {
+    it(`comes back twice with ${kind}, and repeats no revision`, () =>
+      simulate(options, async (cluster) => {
+        for (const value of ["first", "second"]) {
+          const seen = await writeAndLoseAll(cluster, value);
+          launchAll(cluster);
+          await expectRestored(cluster, value, seen);
+        }
+        expect(await cluster.backup.catalog()).to.have.length(3);
+      }));
+
+    it(`comes back with ${kind} although the power fails during the restores`, () =>
+      simulate(options, async (cluster) => {
+        const seen = await writeAndLoseAll(cluster, "value");
+        sabotage(cluster, byTier(4, 10));
+        launchAll(cluster);
+        await until("a member leads", () => cluster.leader(), SLOWLY);
+        cluster.world.onLine = () => undefined;
+        await pause(100);
+        await expectRestored(cluster, "value", seen);
+      }));
+  }
+
+  it("comes back with cluster files and join: true", () =>
+    simulate({ settings: WITH_FILE }, async (cluster) => {
+      for (const name of cluster.names) cluster.configure(name, { join: true });
+      const seen = await writeAndLoseAll(cluster, "value");
+      launchAll(cluster);
+      await expectRestored(cluster, "value", seen);
+    }));
+
+  it("passes its liveness probes while one founder's restore takes long", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const seen = await writeAndLoseAll(cluster, "value");
+      const end = cluster.backup.bucket.impair({
+        kind: "hangs",
+        hits: ({ kind, machine }) => kind === "get" && machine.name === "n1",
+      });
+      launchAll(cluster);
+      await pause(2 * AMPLE_MS);
+      for (const name of cluster.names) expect(await probe(cluster, name, "/health")).to.match(/^200/);
+      end();
+      await expectRestored(cluster, "value", seen);
+    }));
+
+  it("discards a store that was moved in before node.json was written", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const seen = await writeAndLoseAll(cluster, "value");
+      const { disk } = cluster.machine("n1");
+      const rename = disk.rename.bind(disk);
+      let crashed = null as typeof disk | null;
+      disk.rename = (from, to) => {
+        rename(from, to);
+        if (from.endsWith("auto-restore/store")) crashed = disk.copy();
+      };
+      launchAll(cluster);
+      await until("n1 has moved its store in", () => crashed !== null, SLOWLY);
+      for (const name of cluster.names) cluster.wipe(name);
+      cluster.machine("n1").disk = crashed as typeof disk;
+      launchAll(cluster);
+      await expectRestored(cluster, "value", seen);
+    }));
+
+  it("comes back although the location fails some requests for a while", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const seen = await writeAndLoseAll(cluster, "value");
+      const random = cluster.world.random.fork();
+      const end = cluster.backup.bucket.impair({ kind: "fails", hits: () => random.chance(0.15) });
+      launchAll(cluster);
+      await pause(AMPLE_MS);
+      end();
+      await expectRestored(cluster, "value", seen);
+    }));
+
+  it("restores nothing if a gap lies before the backup's end", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await writeAndLoseAll(cluster, "value");
+      for (const name of bucket.names("/log/").slice(-5, -2)) bucket.objects.delete(name);
+      launchAll(cluster);
+      await pause(AMPLE_MS);
+      expect(linesLike(cluster, /restored cluster/)).to.equal(0);
+      expect(linesLike(cluster, /BACKUP_GAP/)).to.be.above(0);
+    }));
+});
+
+describe("empty founders with --backup-to (B10)", () => {
+  for (const [flag, settings] of Object.entries({ "--auto": WAITING, "--init": SHORT_PERIODS }))
+    it(`found no cluster with ${flag} beside a backup, and say why`, () =>
+      simulate({ settings }, async (cluster) => {
+        await writeAndLoseAll(cluster, "value");
+        launchAll(cluster);
+        await expectNoCluster(cluster, ...cluster.names);
+        expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*snapshot restore.*BACKUP_EXISTS/);
+      }));
+
+  it("found no cluster of one member beside a backup", () =>
+    simulate({ nodes: 1, settings: WAITING }, async (cluster) => {
+      await writeAndLoseAll(cluster, "value");
+      launchAll(cluster);
+      await expectNoCluster(cluster, "n1");
+    }));
+
+  it("confirm no founder that lacks the setting", () =>
+    simulate({ settings: WAITING }, async (cluster) => {
+      await writeAndLoseAll(cluster, "value");
+      const without = { backupTo: undefined, backupKeyFile: undefined, backupEveryMs: undefined };
+      for (const name of ["n1", "n2"]) cluster.configure(name, without);
+      launchAll(cluster);
+      await expectNoCluster(cluster, ...cluster.names);
+    }));
+
+  for (const kind of ["fails", "hangs"] as const)
+    it(`wait while the location ${kind}, and found a cluster once it proves empty`, () =>
+      simulate({ settings: RESTORING }, async (cluster) => {
+        const { bucket } = cluster.backup;
+        await writeAndLoseAll(cluster, "value");
+        const end = bucket.impair({ kind });
+        launchAll(cluster);
+        await expectNoCluster(cluster, ...cluster.names);
+        expect(await probe(cluster, "n1", "/health")).to.match(/^200/);
+        bucket.objects.clear();
+        end();
+        await allVote(cluster);
+        expect(await cluster.settled()).to.include({ keys: 0 });
+      }));
+});
+
+describe("an empty node with --auto-restore restores nothing (B11)", () => {
+  async function idle(cluster: SimulatedCluster): Promise<void> {
+    await (await cluster.connect()).put("k", "v");
+    await backedUp(cluster);
+  }
+
+  it("when only its own disk is lost, and is replaced", () =>
+    simulate({ settings: RESTORING }, async (cluster, { clusterId }) => {
+      await idle(cluster);
+      restartEmpty(cluster, "n1");
+      await allVote(cluster);
+      expect(await cluster.settled()).to.include({ clusterId, keys: 1 });
+      expect(linesLike(cluster, BEGINS)).to.equal(0);
+    }));
+
+  it("when two disks are lost, whether the third member runs or not", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      await idle(cluster);
+      cluster.kill("n3");
+      restartEmpty(cluster, "n1", "n2");
+      await expectNoCluster(cluster, "n1", "n2");
+      cluster.launch("n3");
+      await expectNoCluster(cluster, "n1", "n2");
+    }));
+
+  it("while an unlisted member of its cluster calls it", () =>
+    simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
+      await idle(cluster);
+      cluster.kill("n2");
+      // The calls come within 1.5 s, and the quiet period must cover that, as the default does.
+      cluster.configure("n1", { backupEveryMs: 1_000 });
+      restartEmpty(cluster, "n1");
+      await expectNoCluster(cluster, "n1");
+    }));
+
+  it("while the old cluster still writes from elsewhere, but does afterwards", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const [old, client] = [cluster.names, await cluster.connect()];
+      await backedUp(cluster);
+      cluster.plan("new", {});
+      cluster.configure("new", { initialCluster: `new=${cluster.peer("new")}` });
+      cluster.launch("new");
+      const writing = writeFor(cluster, client, AMPLE_MS + 500, 100);
+      await expectNoCluster(cluster, "new");
+      await writing;
+      for (const name of old) cluster.kill(name);
+      await until("the new node leads", async () => (await cluster.status("new")).role === "leader", SLOWLY);
+      expect((await cluster.status("new")).revision).to.be.above(BUMP_MIN);
+    }));
+});

@@ -1,0 +1,178 @@
+import { failure, until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import {
+  DEFAULT_PERIODS,
+  SHORT_PERIODS,
+  backedUp,
+  expectSound,
+  leaderReports,
+  restoredValue,
+  writeFor,
+} from "../support/simulated-backup.js";
+
+const DAY_MS = 86_400_000;
+
+/** Stops the nodes and copies their disks. Returns a function that kills them, and starts them from those copies. */
+async function saveMachines(cluster: SimulatedCluster): Promise<() => Promise<void>> {
+  for (const name of cluster.names) await cluster.stop(name);
+  const disks = cluster.names.map((name) => [name, cluster.machine(name).disk.copy()] as const);
+  await cluster.start();
+  return async () => {
+    for (const name of cluster.names) cluster.kill(name);
+    for (const [name, disk] of disks) cluster.machine(name).disk = disk;
+    await until("the last requests have arrived", () => cluster.backup.bucket.changesUnderWay === 0);
+    await cluster.start();
+  };
+}
+
+async function write(cluster: SimulatedCluster, value: string, count: number): Promise<void> {
+  const client = await cluster.connect();
+  for (let left = count; left > 0; left -= 1) await client.put("history", value);
+  await client.close();
+}
+
+describe("machines that were rolled back (B3)", () => {
+  for (const last of ["log", "snapshot"])
+    it(`ship nothing after the backup's last ${last}, neither behind it nor once they have passed it`, () =>
+      simulate({ settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } }, async (cluster) => {
+        const { bucket } = cluster.backup;
+        await backedUp(cluster);
+        const rollBack = await saveMachines(cluster);
+        await write(cluster, "first", 30);
+        await backedUp(cluster);
+        if (last === "snapshot")
+          await until("there is a second snapshot", () => bucket.names("/snapshots/").length === 2);
+        await rollBack();
+        const names = bucket.names();
+        await leaderReports(cluster, "BACKUP_DIVERGED");
+        await write(cluster, "second", 60);
+        await pause(3_000);
+        const { backup } = await cluster.leader();
+        expect(backup?.failure?.message).to.match(/its entry \d+ differs/);
+        expect(backup?.lagMs).to.be.above(2_000);
+        expect(bucket.names()).to.deep.equal(names);
+        expect(await restoredValue(cluster, null, "history")).to.equal("first");
+      }));
+});
+
+describe("a leader whose listing is slow (B3)", () => {
+  it("does not take its successor's objects for another history", () =>
+    simulate({ settings: { ...SHORT_PERIODS, electionTimeoutMs: 2_000 } }, async (cluster, { name }) => {
+      await backedUp(cluster);
+      const { bucket } = cluster.backup;
+      const end = bucket.impair({
+        kind: "hangs",
+        hits: ({ kind, machine }) => kind === "list" && machine.name === name,
+      });
+      await pause(2_000);
+      for (const other of cluster.others(name)) {
+        cluster.cut(name, other);
+        cluster.cut(other, name);
+      }
+      await until("another member leads", async () => (await cluster.leader()).name !== name);
+      await (
+        await cluster.connect({ endpoints: cluster.others(name).map((one) => cluster.endpoint(one)) })
+      ).put("k", "v");
+      await backedUp(cluster);
+      end();
+      await pause(2_000);
+      expect(cluster.world.lines.filter(({ text }) => text.includes("another history"))).to.deep.equal([]);
+    }));
+});
+
+describe("log objects (B2)", () => {
+  it("each begin with the last entry of the one before", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      await writeFor(cluster, await cluster.connect(), 2_000, 150);
+      const { logs } = await cluster.backup.latest();
+      expect(logs).to.have.length.above(5);
+      expect(logs.slice(1).map(({ first }) => first)).to.deep.equal(
+        logs.slice(0, -1).map(({ index }) => index),
+      );
+    }));
+
+  it("of two clones that have both found the backup at their own end are not mixed", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const { objects } = cluster.backup.bucket;
+      await write(cluster, "common", 1);
+      await backedUp(cluster);
+      const shared = new Set(objects.keys());
+      const startClone = await saveMachines(cluster);
+      await write(cluster, "first", 10);
+      await backedUp(cluster);
+      // The clone runs later here, so the first cluster's objects are hidden from it, as if they were still to come.
+      for (const name of cluster.names) cluster.kill(name);
+      await pause(1_000);
+      const hidden = [...objects].filter(([name]) => !shared.has(name));
+      for (const [name] of hidden) objects.delete(name);
+      await startClone();
+      await write(cluster, "second", 30);
+      await backedUp(cluster);
+      for (const [name, bytes] of hidden) objects.set(name, bytes);
+      expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
+      expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.include("BACKUP_DIVERGED");
+    }));
+
+  it("are not replayed across missing ones", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await writeFor(cluster, await cluster.connect(), 2_000, 300);
+      await backedUp(cluster);
+      for (const name of cluster.names) cluster.kill(name);
+      // An object with one new entry would be bridged by the next, which repeats that entry.
+      for (const name of bucket.names("/log/").slice(-4, -2)) bucket.objects.delete(name);
+      expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_GAP" });
+    }));
+});
+
+describe("a replay (B8)", () => {
+  it("fails if it does not reach the revision that the cluster recorded", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      await write(cluster, "value", 5);
+      await backedUp(cluster);
+      for (const name of cluster.names) cluster.kill(name);
+      const { clusterId, logs } = await cluster.backup.latest();
+      const [folder, { first = 0, name = "", revision = 0 } = {}] = [
+        cluster.backup.folder(clusterId),
+        logs.at(-1),
+      ];
+      const forged = name.replace(`-${first}-${revision}-`, `-${first}-${revision + 1}-`);
+      await folder.write(forged, [await folder.read(name)]);
+      cluster.backup.bucket.objects.delete(`${clusterId}/${name}`);
+      expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
+    }));
+
+  it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first", () =>
+    simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
+      await write(cluster, "value", 1);
+      await backedUp(cluster);
+      for (const name of cluster.names) cluster.kill(name);
+      await pause(5 * 60_000);
+      const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
+      await pause(5 * 60_000);
+      for (const [at, machine] of [...cluster.machines.values()].entries()) machine.wallErrorMs = at * DAY_MS;
+      await cluster.start();
+      await (await cluster.connect()).delete("history");
+      for (const machine of cluster.machines.values()) machine.wallErrorMs = 0;
+      await backedUp(cluster);
+      expect(await restoredValue(cluster, whileDown, "history")).to.equal("value");
+      expect(await restoredValue(cluster, null, "history")).to.equal(null);
+    }));
+
+  it("is not misled by the wall clock of a leader that ships once more after its term", () =>
+    simulate({ settings: DEFAULT_PERIODS }, async (cluster, { name }) => {
+      const client = await cluster.connect();
+      await client.put("history", "before");
+      await backedUp(cluster);
+      const between = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
+      await pause(2_000);
+      await client.put("history", "after");
+      cluster.machine(name).wallErrorMs = -DAY_MS;
+      await client.members.transferLeadership({ to: cluster.others(name)[0] ?? "" });
+      await backedUp(cluster);
+      expect(await restoredValue(cluster, between, "history")).to.equal("before");
+      await expectSound(cluster);
+    }));
+});

@@ -1,0 +1,136 @@
+import { byTier, until } from "@raftkv/kit";
+import { File, pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { SLOWLY, restartEmpty } from "../support/auto-cluster.js";
+import {
+  DEFAULT_PERIODS,
+  SHORT_LOG,
+  SHORT_PERIODS,
+  backedUp,
+  expectSound,
+  leaderReports,
+  linesLike,
+  restoredValue,
+  writeFor,
+} from "../support/simulated-backup.js";
+
+const MIB = 2 ** 20;
+const MINUTE_MS = 60_000;
+/** The alert fires once any member's raftkv_backup_lag_seconds exceeds this. */
+const ALERT_SECONDS = 120;
+const COMPACTED = /compacted the log/;
+
+async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
+  const lags = cluster.running.map((name) => cluster.metric(name, "raftkv_backup_lag_seconds"));
+  return Math.max(...(await Promise.all(lags)));
+}
+
+describe("a cluster whose backup's location is out", () => {
+  for (const kind of byTier<("hangs" | "fails")[]>(["hangs"], ["hangs", "fails"]))
+    it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)`, () =>
+      simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
+        const client = await cluster.connect({ timeoutMs: 20_000 });
+        await writeFor(cluster, client, 30_000);
+        expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
+        expect(linesLike(cluster, COMPACTED)).to.be.above(0);
+
+        const end = cluster.backup.bucket.impair({ kind });
+        const beganMs = cluster.world.nowMs;
+        const marks: number[] = [];
+        for (let minute = 1; minute <= 10; minute += 1) {
+          await writeFor(cluster, client, MINUTE_MS, 3_000);
+          marks.push((await client.put("minute", String(minute))).revision);
+          if (minute === 3 || minute === 7) {
+            const { name, term } = await cluster.leader();
+            cluster.kill(name);
+            await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
+            await cluster.start();
+          }
+          const [lag, outSeconds] = [await lagSeconds(cluster), (cluster.world.nowMs - beganMs) / 1000];
+          if (minute >= 3) expect(lag, `after ${minute} minutes`).to.be.above(ALERT_SECONDS);
+          // A follower may count from its last listing, a minute before the outage.
+          expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
+        }
+
+        end();
+        await backedUp(cluster);
+        await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
+          ...SLOWLY,
+          limitMs: 70_000,
+        });
+        await expectSound(cluster);
+        expect((await cluster.backup.latest()).snapshots).to.have.length(1);
+        for (const at of [0, 2, 3, 7, 9])
+          expect(await restoredValue(cluster, marks[at] ?? 0, "minute")).to.equal(String(at + 1));
+      }));
+
+  it("reports the lag while the log is shipped but no snapshot is stored (B6)", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await backedUp(cluster);
+      const end = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
+      bucket.objects.clear();
+      await writeFor(cluster, await cluster.connect(), 10_000);
+      expect(bucket.names("/log/")).not.to.deep.equal([]);
+      expect((await cluster.leader()).backup?.lagMs).to.be.above(7_000);
+      end();
+      await backedUp(cluster);
+    }));
+
+  for (const limit of ["--log-keep-snapshot-bytes", "the disk's spare room"])
+    it(`gives up its log beyond ${limit}, and goes on after a gap (B4)`, () => {
+      const isDisk = !limit.startsWith("--");
+      const settings = isDisk
+        ? { spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 }
+        : { logKeepSnapshotBytes: 0 };
+      return simulate({ settings: { ...SHORT_PERIODS, ...SHORT_LOG, ...settings } }, async (cluster) => {
+        const client = await cluster.connect();
+        await backedUp(cluster);
+        const end = cluster.backup.bucket.impair({ kind: "fails" });
+        for (const { disk } of isDisk ? cluster.machines.values() : []) {
+          // The disk is left with more than the reserve for writes, but with less than twice that.
+          const ballast = new File();
+          ballast.truncate(8 * MIB);
+          disk.link(ballast, "/ballast");
+          disk.capacityBytes = disk.root.size + 1.5 * MIB;
+        }
+        await writeFor(cluster, client, 6_000, 30);
+        await client.put("last", "value");
+        end();
+        await backedUp(cluster);
+        expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.deep.equal([
+          "BACKUP_GAP",
+        ]);
+        expect(await restoredValue(cluster, null, "last")).to.equal("value");
+      });
+    });
+
+  it("replaces a wiped member, whose hanging request counts when it leads (B5, B10)", () =>
+    simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      const client = await cluster.connect();
+      await backedUp(cluster);
+      const ends = [bucket.impair({ kind: "hangs", hits: ({ names }) => names[0] === "" })];
+      restartEmpty(cluster, "n1");
+      await until("n1 votes", async () => (await cluster.page("n1", "/voting")).status === 200, SLOWLY);
+      await client.members.transferLeadership({ to: "n1" });
+      ends.push(bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") }));
+      bucket.objects.clear();
+      await writeFor(cluster, client, 5_000);
+      for (const end of ends) end();
+      await backedUp(cluster);
+      await leaderReports(cluster, null);
+    }));
+
+  it("has its last writes shipped by a leader that stops", () =>
+    simulate({ settings: DEFAULT_PERIODS }, async (cluster, { name }) => {
+      const client = await cluster.connect();
+      await backedUp(cluster);
+      await pause(1_000);
+      await client.put("last", "value");
+      await cluster.stop(name);
+      for (const other of cluster.names) cluster.kill(other);
+      expect(await restoredValue(cluster, null, "last")).to.equal("value");
+    }));
+});
