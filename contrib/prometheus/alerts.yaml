@@ -130,3 +130,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.node }} is refusing writes because its disk is full"
+
+      - alert: RaftkvBackupBehind
+        expr: raftkv_backup_lag_seconds > 120
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.node }} reports that the backup lacks the writes of the last {{ $value | humanizeDuration }}"
+
+      - alert: RaftkvBackupFailing
+        expr: raftkv_backup_failing == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} cannot use the backup's location; raftkv status gives the reason"

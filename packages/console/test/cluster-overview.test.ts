@@ -90,6 +90,26 @@ describe("the diagnosis of a cluster", () => {
     });
   }
 
+  const backup = (changes: object = {}) => ({
+    backup: { location: "/mnt/a", lagMs: 120_000, revision: 7, failure: null, ...changes },
+  });
+  for (const [leader, third, titles] of [
+    [backup(), backup(), []],
+    [backup(), { backup: null, witness: true }, []],
+    [backup(), { backup: null, history: null }, []],
+    [backup(), { backup: null, history: {} }, ["n3 has no backup"]],
+    [backup(), {}, ["n3 has no backup"]],
+    [{ backup: null, history: {} }, backup(), ["n1 has no backup"]],
+    [backup(), backup({ location: "/mnt/b" }), ["n3 backs up elsewhere"]],
+    [backup(), backup({ failure: { code: "BACKUP_FULL", message: "full" } }), ["n3 cannot use the backup"]],
+    [backup(), backup({ lagMs: 120_001 }), ["n3 does not see the backup grow"]],
+    [backup({ lagMs: 120_001 }), backup({ lagMs: 120_001 }), ["the backup is behind"]],
+  ] as const)
+    it(`says ${titles[0] ?? "nothing"} if n3 reports ${JSON.stringify(third)}`, () => {
+      const { findings } = diagnosisOf([up("n1", leader), up("n2", backup()), up("n3", third)]);
+      expect(findings.map(({ title }) => title)).to.deep.equal(titles);
+    });
+
   it("does not call a follower lagging for the entries of the last two seconds", () => {
     expect(diagnosisOf([up("n1"), up("n2"), up("n3", { lastIndex: 10 })], 5_000).level).to.equal("good");
   });

@@ -1,7 +1,29 @@
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { closeWithTest, temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { describeInBrowser, expectAccessible, openPage, startConsole, urlOf } from "./support/browser.js";
 
 describeInBrowser("the view of the cluster", () => {
+  it("shows how far the backup reaches, its location as text, and why it fails", async () => {
+    const folder = temporaryDirectory();
+    closeWithTest({ close: () => rmSync(folder, { recursive: true, force: true }) });
+    const [backupTo, backupKeyFile] = [join(folder, "<b>shop"), join(folder, "key")];
+    mkdirSync(backupTo);
+    writeFileSync(backupKeyFile, "ab".repeat(32));
+    const cluster = await startConsole({ settings: { backupTo, backupKeyFile, backupEveryMs: 100 } });
+    const client = await cluster.connect();
+    const { revision } = await client.put("a", "1");
+    const page = await openPage(urlOf(cluster));
+    await page.locator(".facts > div", { hasText: `Restorable revision${revision}` }).waitFor();
+    await page.getByText(backupTo, { exact: true }).waitFor();
+    rmSync(backupTo, { recursive: true });
+    await client.put("a", "2");
+    await page.getByText("The cluster is serving, but n1 cannot use the backup.").waitFor();
+    await page.getByText("(BACKUP_MISSING)").waitFor();
+    await expectAccessible(page);
+  });
+
   it("shows the next leader after a kill, with the reason and the election, and then the lost majority", async () => {
     const cluster = await startConsole({ nodes: 3 });
     const first = await cluster.leader();

@@ -4,6 +4,7 @@ export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
 export { loadBetween } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
+export { backupConcerns, backupOf } from "./service/backup-concerns.js";
 export { keyFileOf } from "./settings/backup-keys.js";
 export { locationOf } from "./settings/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.

@@ -7,7 +7,7 @@ import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { requireAccess, requireOneCluster, readNodeRows } from "../connect/node-table.js";
 import type { NodeRow } from "../connect/node-table.js";
-import { warningsOf } from "../connect/node-warnings.js";
+import { backupLines, warningsOf } from "../connect/node-warnings.js";
 import { sayJson, sayTable } from "../output/output.js";
 import type { Cell } from "../output/output.js";
 import { findLogin } from "../connect/login.js";
@@ -68,6 +68,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     foreignMembers: status?.foreignMembers ?? null,
     expiryHeld: status?.expiryHeld ?? null,
     history: status?.history ?? null,
+    backup: status?.backup ?? null,
     logFormat: status?.logFormat ?? null,
     leaderLeases: status?.leaderLeases ?? null,
     leaseRemainingMs: status?.leaseRemainingMs ?? null,
@@ -107,7 +108,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         await sayRows(context, rows);
         for (const { name, endpoint, reason } of rows)
           if (reason !== null) context.err.write(`${name ?? endpoint} cannot be reached: ${reason}\n`);
-        for (const line of warningsOf(rows)) context.err.write(`${line}\n`);
+        for (const line of [...backupLines(rows), ...warningsOf(rows)]) context.err.write(`${line}\n`);
       }
       requireOneCluster(rows, wanted);
       if (rows.some((row) => row.reachable)) return EXIT.done;

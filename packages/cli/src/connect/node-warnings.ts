@@ -1,4 +1,5 @@
-import { foreignWarning } from "@raftkv/node/internal/light";
+import { backupConcerns, backupOf, foreignWarning } from "@raftkv/node/internal/light";
+import { visible } from "@raftkv/node/visible-text";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. Older nodes lack some of the fields. */
@@ -23,7 +24,20 @@ export function warningsOf(rows: readonly NodeRow[]): string[] {
     isHeld && "nothing expires or is trimmed until: raftkv admin resume-expiry",
     // Only the leader compacts, so a follower's own limit does not matter.
     rows.find(({ status }) => status?.role === "leader")?.status?.history?.alarm,
+    ...backupConcerns(rows.flatMap(({ status }) => status ?? [])).map(({ advice, reason, title }) =>
+      visible(`${title}: ${reason}. ${advice}`),
+    ),
   ].filter((line) => typeof line === "string");
+}
+
+/** Returns a line on how far the backup reaches, or none if no node has a backup. */
+export function backupLines(rows: readonly NodeRow[]): string[] {
+  const backup = backupOf(rows.flatMap(({ status }) => status ?? []));
+  if (backup === null) return [];
+  const { lagMs, location, revision } = backup;
+  const reach =
+    revision === null ? "nothing is known to be restorable yet" : `restorable up to revision ${revision}`;
+  return [visible(`backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}`)];
 }
 
 /** Returns the address through which a member was asked, or null if it answered at the row's endpoint. */

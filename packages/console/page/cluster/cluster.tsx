@@ -35,7 +35,7 @@ async function load(signal: AbortSignal, previous: State | undefined): Promise<S
 }
 
 function Overview({ state }: { state: State }) {
-  const { detail, findings, level, marks, store, text } = state;
+  const { backup, detail, findings, level, marks, store, text } = state;
   return (
     <div class="cluster">
       <div class="verdict">
@@ -53,6 +53,9 @@ function Overview({ state }: { state: State }) {
         {findings.length > 0 && <Findings findings={findings} />}
         <Panel title="Store">
           {store === null ? <Empty>No member with data answers.</Empty> : <Store {...store} />}
+        </Panel>
+        <Panel title="Backup">
+          {backup === null ? <Empty>No member reports a continuous backup.</Empty> : <Backup {...backup} />}
         </Panel>
         <Panel title="Events">
           <Events marks={marks} />
@@ -107,6 +110,18 @@ function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable
           {keepMs === 0 ? "Old versions are kept forever." : `Old versions are kept for ${duration(keepMs)}.`}
         </p>
       </div>
+    </>
+  );
+}
+
+function Backup({ lagMs, location, revision }: NonNullable<State["backup"]>) {
+  const lag = lagMs < 1000 ? "0 s" : duration(lagMs);
+  return (
+    <>
+      <Facts of={{ Lag: lag, "Restorable revision": revision === null ? "none known" : number(revision) }} />
+      <p class="backup-location muted">
+        <Escaped text={location} />
+      </p>
     </>
   );
 }

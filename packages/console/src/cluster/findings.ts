@@ -1,4 +1,5 @@
 // The advice follows docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
+import { backupConcerns } from "@raftkv/node/internal/light";
 import type { Member } from "./members.js";
 
 /** These two limits are those of contrib/prometheus/alerts.yaml. */
@@ -243,6 +244,11 @@ function* ofCluster(members: readonly Member[]): Generator<Finding> {
       `The listed member ${name} at ${peer} belongs to cluster ${clusterId}, so clients may write to both`,
       'Follow "Two clusters" in docs/troubleshoot.md.',
     );
+  for (const { advice, name, reason, title } of backupConcerns(statuses))
+    yield {
+      ...finding("warn", title, reason, advice),
+      about: name === null ? null : { name, word: "backup" },
+    };
   if (leader?.clockAlarm)
     yield finding(
       "warn",
@@ -275,5 +281,5 @@ export function certificateEndMs({ vitals }: Member): number | null {
 
 /** A node's messages are lowercase clauses. One that begins with a name keeps that name's spelling. */
 function sentence(clause: string): string {
-  return `${clause.replace(/^(?:the|this|its?|no|an?|history)\b/, (word) => word.charAt(0).toUpperCase() + word.slice(1))}.`;
+  return `${clause.replace(/^(?:the|this|its?|no|an?|history|nothing|cannot)\b/, (word) => word.charAt(0).toUpperCase() + word.slice(1))}.`;
 }

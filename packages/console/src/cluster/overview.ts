@@ -1,5 +1,6 @@
 import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import type { MemberVitals, Service } from "@raftkv/node";
+import { backupOf } from "@raftkv/node/internal/light";
 import { performance } from "@raftkv/protocol/timers";
 import { Curves, KEPT_SECONDS } from "./curves.js";
 import type { Vitals } from "./curves.js";
@@ -81,6 +82,7 @@ function stateOf(
     }),
     members: members.map(rowOf),
     store: storeOf(members),
+    backup: backupOf(members.flatMap(({ vitals }) => vitals?.status ?? [])),
     marks: curves.marks,
   };
 }

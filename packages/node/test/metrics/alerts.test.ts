@@ -6,7 +6,13 @@ const read = (path: string): string => readFileSync(new URL(`../../../../${path}
 describe("contrib/prometheus/alerts.yaml", () => {
   const expressions = read("contrib/prometheus/alerts.yaml").match(/^ +expr: .*/gm) ?? [];
 
-  for (const metric of ["raftkv_failed", "raftkv_store_healing", "raftkv_etcd_calls_total"]) {
+  for (const metric of [
+    "raftkv_failed",
+    "raftkv_store_healing",
+    "raftkv_etcd_calls_total",
+    "raftkv_backup_lag_seconds",
+    "raftkv_backup_failing",
+  ]) {
     it(`has a rule that reads ${metric}`, () => {
       expect(expressions.some((expression) => expression.includes(metric))).to.equal(true);
     });

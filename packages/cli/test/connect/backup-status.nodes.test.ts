@@ -1,0 +1,35 @@
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { expect } from "chai";
+import { raftkv } from "../support/captured.js";
+import { temporaryDirectory } from "../support/temporary.js";
+
+describe("raftkv status with a backup", () => {
+  const folder = temporaryDirectory();
+
+  it("says how far the backup reaches, and then why it fails (B6)", async () => {
+    const [backupTo, backupKeyFile] = [join(folder(), "shop"), join(folder(), "key")];
+    mkdirSync(backupTo);
+    writeFileSync(backupKeyFile, "ab".repeat(32));
+    const cluster = await startCluster({
+      nodes: 1,
+      settings: { backupTo, backupKeyFile, backupEveryMs: 100 },
+    });
+    const status = (...flags: string[]) =>
+      raftkv(["status", "--endpoints", cluster.endpoint("n1"), ...flags]);
+    const client = await cluster.connect();
+    const { revision } = await client.put("a", "1");
+    const line = `backup: lag 0 s, restorable up to revision ${revision}, in ${backupTo}\n`;
+    await until("the write is backed up", async () => (await status()).err === line);
+    const [row] = JSON.parse((await status("--json")).out.toString()) as [{ backup: object }];
+    expect(row.backup).to.include({ location: backupTo, revision, failure: null });
+
+    rmSync(backupTo, { recursive: true });
+    await client.put("a", "2");
+    await until("the failure is shown", async () =>
+      /^n1 cannot use the backup: .*\(BACKUP_MISSING\)/m.test((await status()).err),
+    );
+  });
+});
