@@ -4,7 +4,8 @@
 #   install.sh [SSH OPTION...] USER@HOST   copies this folder over SSH, and installs it there
 #   install.sh --local                     installs this folder on this machine
 #
-# USER is root, or may use sudo without a password. A second run replaces only the node's certificate and key.
+# USER is root, or may use sudo without a password. A second run replaces the node's certificate, its key and the
+# credentials of its backup. It changes the installed settings only to add a backup.
 set -eu
 folder=$(dirname -- "$0")
 raftkv=/usr/local/bin/raftkv
@@ -15,15 +16,26 @@ fail() {
   exit 2
 }
 
+# Prints the location in a settings file, or nothing.
+backup_in() {
+  tr -d '\r' <"$1" | sed -n 's/^backup-to: *//p' | sed "s/  *#.*//; s/ *$//; s/^[\"']//; s/[\"']$//"
+}
+
 [ $# -gt 0 ] || fail "give the machine as USER@HOST, or --local for this one"
 files="install.sh raftkv.yaml raftkv@.service ca.pem cert.pem key.pem"
+! grep -qs '^backup-key-file:.*configDir}/backup.key' "$folder/raftkv.yaml" || files="$files backup.key"
 for file in $files; do
   [ -r "$folder/$file" ] || fail "$folder/$file cannot be read; \`raftkv setup\` writes the folder that this script installs"
 done
+# All nodes use the credentials at the top of the setup directory, unless their folders have their own.
+shared=.
+[ -e "$folder/backup.env" ] || [ ! -e "$folder/../../backup-to" ] || shared=../..
+credentials=
+! grep -qs '^[A-Z_]* *= *[^[:space:]]' "$folder/$shared/backup.env" || credentials=backup.env
 
 if [ "$1" != --local ]; then
   remote='copy=$(mktemp -d); trap "rm -rf $copy" EXIT; tar -xmof - -C "$copy"; sh "$copy/install.sh" --local'
-  tar -cf - -C "$folder" $files | ssh "$@" "sh -ec '$remote'"
+  tar -cf - -C "$folder" $files ${credentials:+-C $shared $credentials} | ssh "$@" "sh -ec '$remote'"
   exit
 fi
 [ "$(id -u)" = 0 ] || exec sudo sh "$0" --local
@@ -40,7 +52,12 @@ command -v systemctl >/dev/null || fail "this machine has no systemd: run \`raft
 if [ ! -e "$settings" ]; then
   [ ! -e "$folder/data" ] || fail "$folder/data holds this node's data: stop the node, move that to $data, and give it to the user raftkv"
   # The check fails on a machine that lacks the node's address, before anything has changed there.
-  $raftkv node start --config "$folder/raftkv.yaml" --data-dir "$data" --check >/dev/null
+  # The backup is tried later, as the node's own user.
+  trial=$(mktemp -d)
+  trap 'rm -rf "$trial"' EXIT
+  cp "$folder/ca.pem" "$folder/cert.pem" "$folder/key.pem" "$trial"
+  grep -Ev '^(backup-[a-z-]*|auto-restore):' "$folder/raftkv.yaml" >"$trial/raftkv.yaml"
+  $raftkv node start --config "$trial/raftkv.yaml" --data-dir "$data" --check >/dev/null
 elif [ ! -e "$certificates/ca.pem" ]; then
   fail "$settings belongs to a node that this script did not install"
 fi
@@ -62,10 +79,60 @@ if ! grep -q '^ReadWritePaths=.*/state' $unit; then
   mkdir -p $unit.d
   printf '[Service]\nReadWritePaths=-/etc/raftkv/%%i/state\n' >$unit.d/cluster-file.conf
 fi
+# A key is never replaced, because older objects may need it.
+if [ -e "$folder/backup.key" ] && [ ! -e "$certificates/backup.key" ]; then
+  install --owner=raftkv --group=raftkv --mode=0600 "$folder/backup.key" "$certificates/backup.key"
+fi
+[ -z "$credentials" ] || install --mode=0600 "$folder/$shared/backup.env" "$certificates/backup.env"
+
+# Runs the node's own check as its user, with the variables that systemd will give it.
+try_backup() (
+  unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN
+  while IFS='= ' read -r variable value; do
+    case $variable in AWS_* | NODE_EXTRA_CA_CERTS) export "$variable=$value" ;; esac
+  done <<END
+$(cat "$certificates/backup.env" 2>/dev/null | tr -d "\r\"'")
+END
+  cd / && runuser -u raftkv -- $raftkv node start --config "$settings.new" --check >/dev/null
+)
+
+placed() {
+  sed -e "/^data-dir:/s|\${configDir}/data|$data|" -e "s|\${configDir}|$certificates|" "$folder/raftkv.yaml"
+}
+
+backup=$(backup_in "$folder/raftkv.yaml")
+rm -f "$settings.new"
 if [ ! -e "$settings" ]; then
-  sed -e "/^data-dir:/s|\${configDir}/data|$data|" -e "s|\${configDir}|$certificates|" "$folder/raftkv.yaml" >"$settings.new"
+  placed >"$settings.new"
+elif [ -n "$backup" ] && [ -z "$(backup_in "$settings")" ]; then
+  { cat "$settings"; echo; placed | grep -E '^(backup-[a-z-]*|auto-restore):'; } >"$settings.new"
+elif [ -n "$backup" ] && [ "$backup" != "$(backup_in "$settings")" ]; then
+  echo "warning: $name keeps its backup-to; to move the backup, edit $settings and run this again" >&2
+fi
+if [ -e "$settings.new" ]; then
   chmod 0644 "$settings.new"
+  case $backup/ in /home/* | /root/* | /tmp/* | /var/tmp/*) fail "the unit hides $backup from the node: use a directory elsewhere" ;; esac
+  # The user may not have existed when the directory was made. One that is in use or is shared by a group stays as it is.
+  case $backup in /*) find "$backup" -maxdepth 0 -type d -empty -user root ! -perm -g+w -exec chown raftkv: {} + || true ;; esac
+  # A node that replaces a member must not have to wait for the location.
+  if [ -n "$backup" ] && ! try_backup && { [ -e "$settings" ] || ! grep -q '^join: *true' "$settings.new"; }; then
+    rm "$settings.new"
+    fail "$name cannot use its backup. A directory must be writable for the user raftkv, and a bucket needs backup.env or a role"
+  fi
+  [ ! -e "$settings" ] || echo "$name: added the backup, which begins after \`systemctl restart raftkv@$name\`"
   mv "$settings.new" "$settings"
+fi
+
+# The unit may be of an earlier version. The node does not depend on the mount, because it must serve without it.
+backup=$(backup_in "$settings")
+if [ -n "$backup" ]; then
+  dropins=/etc/systemd/system/raftkv@$name.service.d
+  mkdir -p "$dropins"
+  case $backup in
+    /*) printf '[Service]\nReadWritePaths="-%s"\nUMask=0007\n' "$(printf %s "$backup" | sed 's/%/%%/g')" ;;
+    *) printf '[Service]\nEnvironmentFile=-%s/backup.env\n' "$certificates" ;;
+  esac >"$dropins/backup.conf"
+  systemctl daemon-reload
 fi
 
 # An enabled node is left as it is, because somebody may have stopped it on purpose.

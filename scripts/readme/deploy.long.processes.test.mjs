@@ -28,10 +28,13 @@ esac`,
 
 const NETWORK = `ip link set lo up
 for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; done
-mkdir -p /home/reader/node_modules; cd /home/reader; ln -s ${CHECKOUT}/packages/client node_modules/raftkv
+mkdir -p /mnt/backups/shop /home/reader/node_modules; cd /home/reader; ln -s ${CHECKOUT}/packages/client node_modules/raftkv
 `;
 
-/** A renewal keeps edited settings. A folder of another CA, or one for another machine, installs nothing. */
+/**
+ * A renewal keeps edited settings. A folder of another CA, or one for another machine, installs nothing.
+ * An installed node gets a backup only if it can use it.
+ */
 const AFTERWARDS = `echo '# edited' >>/etc/raftkv/n1.yaml
 raftkv setup renew n1 | tail -1 | sh -e
 raftkv setup n1=10.0.0.1 n9=10.0.0.9 --dir other >/dev/null
@@ -40,7 +43,17 @@ other/nodes/n9/install.sh root@10.0.0.1 2>&1 || echo "n9 refused"
 cmp raftkv-setup/nodes/n1/cert.pem /etc/raftkv/n1/cert.pem
 grep -q edited /etc/raftkv/n1.yaml
 test ! -e /etc/raftkv/n9
-stat -c '%U %a %n' /etc/raftkv/n1/key.pem /var/lib/raftkv/n1
+timeout 60 sh -c 'until raftkv status 2>&1 | grep -q "restorable up to"; do sleep 0.2; done'
+grep -qx 'ReadWritePaths="-/mnt/backups/shop"' /etc/systemd/system/raftkv@n1.service.d/backup.conf
+sed -i /^backup-/d /etc/raftkv/n2.yaml /etc/raftkv/n3.yaml
+raftkv-setup/nodes/n2/install.sh root@10.0.0.2
+grep -qx 'backup-key-file: /etc/raftkv/n2/backup.key' /etc/raftkv/n2.yaml
+raftkv setup backup 's3://shop?endpoint=http://127.0.0.1:1' >/dev/null
+raftkv-setup/nodes/n3/install.sh root@10.0.0.3 2>&1 || echo "n3 lacks credentials"
+printf 'AWS_ACCESS_KEY_ID = a\\r\\nAWS_SECRET_ACCESS_KEY="b"' >raftkv-setup/backup.env
+raftkv-setup/nodes/n3/install.sh root@10.0.0.3 2>&1 || echo "n3 lacks a server"
+test "$(grep -c ^backup- /etc/raftkv/n3.yaml)" = 0
+stat -c '%U %a %n' /etc/raftkv/n3/backup.env /etc/raftkv/n1/backup.key /etc/raftkv/n1/key.pem /var/lib/raftkv/n1
 raftkv kv get invoices/1
 `;
 
@@ -78,6 +91,9 @@ describe("docs/deploy.md", () => {
     expect(output).to.match(
       /does not trust the CA of this folder.*\nn1 refused\n.*10\.0\.0\.9.*\nn9 refused\n/,
     );
+    expect(output).to.contain("n2: added the backup");
+    expect(output).to.match(/BACKUP_DENIED[^]*n3 lacks credentials[^]*ECONNREFUSED[^]*n3 lacks a server/);
+    expect(output).to.match(/root 600 \S+backup.env\nraftkv 600 \S+backup.key\n/);
     expect(output).to.match(/raftkv 600 \S+key.pem\nraftkv 7\d\d \S+\nopen\s*$/);
   });
 });

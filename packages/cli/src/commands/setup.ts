@@ -1,5 +1,6 @@
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
+import { locationOf } from "@raftkv/node/internal/light";
 import { CLIENT_DIR } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
@@ -8,12 +9,14 @@ import type { Chosen, Context, Heading } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
+import { withNodeErrors } from "../base/node-errors.js";
 import { unescapeText } from "../input/arguments.js";
 import { fileArgument } from "../input/directory-argument.js";
 import { parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { shellWord } from "../output/shell-word.js";
-import { INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
+import { BACKUP_VARIABLES, needsVariables, setBackup } from "../setup/backup.js";
+import { BACKUP_KEY, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
 import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
 import type { Machine } from "../setup/machines.js";
 import { refreshSetup } from "../setup/refresh.js";
@@ -25,6 +28,7 @@ interface Arguments {
   readonly dir: string;
   readonly validFor: string;
   readonly extraHosts?: string | undefined;
+  readonly backupTo?: string | undefined;
   readonly json: boolean;
 }
 
@@ -32,6 +36,7 @@ interface Job extends Target {
   /** The positional arguments, joined by spaces. */
   readonly text: string;
   readonly extraHosts: readonly string[];
+  readonly backupTo: string | null;
   /** The name of the command, and the setup directory, as they appear in the suggested commands. */
   readonly raftkv: string;
   readonly shown: string;
@@ -42,12 +47,31 @@ interface Outcome {
   readonly members: readonly Machine[];
   /** The commands that the user runs next. */
   readonly next: readonly string[];
+  readonly notes?: readonly string[];
 }
 
 function startCommand({ raftkv, shown }: Job, machine: Machine): string {
   const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
   if (isLocal(machine)) return `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
   return `${file(INSTALLER)} root@${machine.host}`;
+}
+
+function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
+  if (backupTo === null)
+    return [
+      `this cluster has no backup: \`${raftkv} setup backup s3://BUCKET/PREFIX\`, or a shared directory, gives it one`,
+    ];
+  return [
+    `keep a copy of ${join(shown, BACKUP_KEY)} away from the cluster: nothing can be restored without it`,
+    ...(needsVariables(backupTo)
+      ? [
+          `first put the bucket's credentials into ${join(shown, BACKUP_VARIABLES)}; a node that you start yourself needs them as variables`,
+        ]
+      : []),
+    ...(backupTo.startsWith("s3://")
+      ? []
+      : [`${backupTo} must exist, and all members must share it and be able to write there`]),
+  ];
 }
 
 async function forCluster(job: Job): Promise<Outcome> {
@@ -57,7 +81,17 @@ async function forCluster(job: Job): Promise<Outcome> {
     `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
     `${job.raftkv} auth enable --create-root --timeout 1m`,
   ];
-  return { issued: await createSetup(job, members, job.extraHosts), members, next };
+  const issued = await createSetup(job, members, job.extraHosts, job.backupTo);
+  return { issued, members, next, notes: backupNotes(job) };
+}
+
+async function forBackup(job: Job): Promise<Outcome> {
+  if (job.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
+  const members = await readMembers(job.directory);
+  setBackup(job.directory, members, job.backupTo);
+  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(job, member));
+  const notes = [...backupNotes(job), "nodes that are running need a restart afterwards, one at a time"];
+  return { issued: [], members, next, notes };
 }
 
 async function forMember(job: Job): Promise<Outcome> {
@@ -91,7 +125,7 @@ async function forRenewal(job: Job): Promise<Outcome> {
 }
 
 async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {
-  const { issued, members, next } = outcome;
+  const { issued, members, next, notes = [] } = outcome;
   const folders = issued.map(({ expires, kind, name }) => {
     const member = members.find((one) => kind === "nodes" && one.name === name);
     return {
@@ -103,7 +137,9 @@ async function report(context: Context, job: Job, json: boolean, outcome: Outcom
   });
   if (json) return sayJson(context, { folders, next });
   const rows = folders.map(({ client, expires, path, peer }) => [path, client, peer, expires.slice(0, 10)]);
-  await sayTable(context, ["folder", "client", "peer", "expires"], rows);
+  if (rows.length === 0) say(context, `updated ${job.shown}`);
+  else await sayTable(context, ["folder", "client", "peer", "expires"], rows);
+  for (const note of notes) context.err.write(`note: ${note}\n`);
   if (next.length > 0) say(context, ["\nNext, run:", ...next].join("\n  "));
 }
 
@@ -128,6 +164,10 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
 const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
 
 function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
+  const given =
+    argv.backupTo === undefined
+      ? null
+      : { setting: "the backup's location", text: unescapeText(argv.backupTo) };
   const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
   const below = relative(context.cwd, directory);
   return {
@@ -135,6 +175,7 @@ function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
     lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
     text: unescapeText(argv._.slice(commandWords).join(" ")),
     extraHosts: wordsOf(unescapeText(argv.extraHosts ?? "")).map(parseHost),
+    backupTo: given && locationOf(given, context),
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
     shown: /^\w[^=]*$/.test(below) ? below : directory,
@@ -160,7 +201,7 @@ const extraHostsOption = {
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
-      const job = jobOf(context, argv, work === forCluster ? 1 : 2);
+      const job = await withNodeErrors(async () => jobOf(context, argv, work === forCluster ? 1 : 2));
       await report(context, job, argv.json, await work(job));
       return EXIT.done;
     })(argv);
@@ -180,6 +221,19 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         "write a client folder whose certificate logs in as a user",
         (command) => setupOptions(command, "client USER").example("$0 setup client billing", "for a service"),
         (argv) => choose(forClient, argv),
+      )
+      .command(
+        "backup",
+        "give the nodes' folders a continuous backup",
+        (command) =>
+          setupOptions(command, "backup LOCATION")
+            .hide("valid-for")
+            .example(
+              "$0 setup backup s3://acme-backups/shop",
+              "prints the commands that bring it to the machines",
+            ),
+        (argv) =>
+          choose(forBackup, { ...argv, backupTo: argv._.length === 3 ? String(argv._[2]) : undefined }),
       )
       .command(
         "renew",
@@ -213,11 +267,18 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         "NAME=HOST…\n\nWrites the settings and certificates of a new cluster.",
       )
         .option("extra-hosts", extraHostsOption)
+        .option("backup-to", {
+          ...textOption(
+            "back up continuously to s3://BUCKET/PREFIX, or to a directory that all members share",
+          ),
+          global: false,
+        })
         .epilogue(
           "HOST may be followed by :PORT for clients (7401), :PEER_PORT (PORT + 100) and /witness. " +
             "An IPv6 address needs brackets if it has a port.",
         )
         .example("$0 setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3", "three machines")
+        .example("$0 setup n1=db1 n2=db2 n3=db3 --backup-to s3://acme-backups/shop", "with a backup")
         .example("$0 setup n1=localhost n2=localhost n3=localhost", "three nodes on this machine"),
     (argv) => choose(forCluster, argv),
   );

@@ -9,12 +9,21 @@ import type { Folder } from "./write-all.js";
 
 export const SETTINGS_FILE = "raftkv.yaml";
 export const INSTALLER = "install.sh";
+export const BACKUP_KEY = "backup.key";
 const UNIT = "raftkv@.service";
+
+export interface Backup {
+  readonly location: string;
+  /** The text of the key file, which is the same for all members. */
+  readonly key: string;
+}
 
 /** Reads a file of contrib/systemd, which the build copies into the bundle's folder. */
 function shipped(name: string): string {
   return readFileSync(new URL(`../bundle/${name}`, import.meta.url), "utf8");
 }
+
+export const installerFiles = () => ({ [INSTALLER]: shipped(INSTALLER), [UNIT]: shipped(UNIT) });
 
 function certificateFiles(authority: Authority, { cert, key }: Credentials): Folder {
   return {
@@ -64,6 +73,14 @@ peer-trusted-ca-file: \${configDir}/${CLIENT_FILES.ca}
 `;
 }
 
+function backupSettings({ location }: Backup): string {
+  return `
+# The leader copies its log here. With \`auto-restore: true\`, a cluster that loses all disks comes back by itself.
+backup-to: ${JSON.stringify(location)}
+backup-key-file: \${configDir}/${BACKUP_KEY}
+`;
+}
+
 export interface Issuing {
   readonly authority: Authority;
   readonly lifetimeMs: number;
@@ -74,13 +91,14 @@ export async function nodeFolder(
   { authority, lifetimeMs, members }: Issuing,
   machine: Machine,
   extraHosts: readonly string[],
+  backup: Backup | null,
 ): Promise<Folder> {
   const credentials = await authority.issueForMember(machine.name, [machine.host, ...extraHosts], lifetimeMs);
   return {
     ...certificateFiles(authority, credentials),
-    [SETTINGS_FILE]: settingsOf(machine, members),
-    [INSTALLER]: shipped(INSTALLER),
-    [UNIT]: shipped(UNIT),
+    ...installerFiles(),
+    ...(backup === null ? {} : { [BACKUP_KEY]: backup.key }),
+    [SETTINGS_FILE]: settingsOf(machine, members) + (backup === null ? "" : backupSettings(backup)),
   };
 }
 

@@ -65,7 +65,7 @@ export function parseHost(typed: string): string {
   return host;
 }
 
-function parseMachine(word: string, earlier: readonly Machine[]): Machine {
+export function parseMachine(word: string, earlier: readonly Machine[]): Machine {
   const { name = "", place = "", witness } = MACHINE.exec(word)?.groups ?? {};
   const parts = isIP(place) === 6 ? { host: place } : PLACE.exec(place)?.groups;
   if (place === "" || parts === undefined) throw usageError(`"${word}" must be ${FORMS}`);

@@ -7,8 +7,9 @@ import { CLIENT_FILES } from "../connect/client-folder.js";
 import { usageError } from "../base/errors.js";
 import { readTextFile } from "../input/text-file.js";
 import { Authority } from "./authority.js";
+import { backupFiles, newBackup, readBackup } from "./backup.js";
 import { REMOVED, clientFolder, membersFile, nodeFolder } from "./folders.js";
-import { checkName, parseMachines } from "./machines.js";
+import { checkName, parseMachine, parseMachines } from "./machines.js";
 import type { Machine } from "./machines.js";
 import { writeAll } from "./write-all.js";
 import type { Folder } from "./write-all.js";
@@ -57,7 +58,10 @@ export function readMembers(directory: string): Promise<readonly Machine[]> {
 
 export function readRemoved(directory: string): readonly Machine[] {
   const lines = readTextFile(join(directory, MEMBERS)).split("\n");
-  return lines.flatMap((line) => (line.startsWith(REMOVED) ? parseMachines(line.slice(REMOVED.length)) : []));
+  // Removed members form no cluster, so a witness may be the only one.
+  return lines.flatMap((line) =>
+    line.startsWith(REMOVED) ? parseMachine(line.slice(REMOVED.length).trim(), []) : [],
+  );
 }
 
 /** OpenSSL's errors are cryptic, so a damaged file is detected before OpenSSL sees it. */
@@ -80,17 +84,20 @@ export async function createSetup(
   { directory, lifetimeMs }: Target,
   members: readonly Machine[],
   extraHosts: readonly string[],
+  backupTo: string | null,
 ): Promise<readonly Issued[]> {
+  const backup = backupTo === null ? null : newBackup(backupTo);
   const authority = await Authority.create();
   const issuing = { authority, lifetimeMs, members };
   const nodes: Record<string, Folder> = {};
-  for (const member of members) nodes[member.name] = await nodeFolder(issuing, member, extraHosts);
+  for (const member of members) nodes[member.name] = await nodeFolder(issuing, member, extraHosts, backup);
   const root = await clientFolder(issuing, "root");
   const whole = {
     // This file keeps the private keys out of a repository that happens to contain the directory.
     ".gitignore": "*\n",
     [MEMBERS]: membersFile(members),
     [CA.folder]: { [CA.cert]: authority.credentials.cert, [CA.key]: authority.credentials.key },
+    ...(backup === null ? {} : backupFiles(backup)),
     nodes,
     clients: { root },
   };
@@ -107,7 +114,12 @@ export async function addMember(
   extraHosts: readonly string[],
 ): Promise<Issued> {
   const authority = await openAuthority(directory);
-  const folder = await nodeFolder({ authority, lifetimeMs, members: others }, machine, extraHosts);
+  const folder = await nodeFolder(
+    { authority, lifetimeMs, members: others },
+    machine,
+    extraHosts,
+    readBackup(directory, others),
+  );
   const path = join(directory, "nodes", machine.name);
   const removed = readRemoved(directory);
   const stillRemoved = removed.filter(({ name }) => name !== machine.name);

@@ -10,13 +10,13 @@ export interface Folder {
 }
 
 function modeOf(name: string): number {
-  if (name.endsWith("key.pem")) return 0o600;
+  if (/(?:key\.pem|\.key|\.env)$/.test(name)) return 0o600;
   return name.endsWith(".sh") ? 0o755 : 0o644;
 }
 
-function write(path: string, content: string | Folder): void {
+function write(path: string, content: string | Folder, finalName = basename(path)): void {
   if (typeof content === "string")
-    return writeFileSync(path, content, { flag: "wx", mode: modeOf(basename(path)), flush: true });
+    return writeFileSync(path, content, { flag: "wx", mode: modeOf(finalName), flush: true });
   mkdirSync(path, { mode: 0o700 });
   for (const [name, inner] of Object.entries(content)) write(join(path, name), inner);
 }
@@ -37,7 +37,7 @@ export function writeAll(contents: ReadonlyMap<string, string | Folder>): void {
       if (typeof content !== "string" && lstatSync(path, { throwIfNoEntry: false }) !== undefined)
         throw usageError(`${path} already exists, and setup does not overwrite it`, "FILE_EXISTS");
       begun.push(temporaryOf(path));
-      write(temporaryOf(path), content);
+      write(temporaryOf(path), content, basename(path));
     }
     for (const path of contents.keys()) renameSync(temporaryOf(path), path);
   } catch (error) {

@@ -15,6 +15,7 @@ import { parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { findEndpoints } from "../../dist/connect/endpoints.js";
 import { formatMachine, parseMachines } from "../../dist/setup/machines.js";
+import { refreshSetup } from "../../dist/setup/refresh.js";
 import { writeAll } from "../../dist/setup/write-all.js";
 import { raftkv } from "../support/captured.js";
 import { temporaryDirectory } from "../support/temporary.js";
@@ -152,6 +153,50 @@ describe("raftkv setup", () => {
     expect(endpoints.map(({ address }) => address).join()).to.equal(
       "192.0.2.1:7401,db2.example:7401,db2.example:7402",
     );
+  });
+
+  const backupOf = (name: string) => {
+    const { backupKeyFile = "", backupTo } = parseNodeOptions(
+      { config: at(`nodes/${name}/raftkv.yaml`) },
+      {},
+    );
+    expect(statSync(backupKeyFile).mode & 0o777).to.equal(0o600);
+    return [backupTo, readFileSync(backupKeyFile, "utf8")];
+  };
+
+  it("gives all members one backup and one private key, also after a refresh and to later members", async () => {
+    const { err } = await attempt(`${THREE} --backup-to S3://acme/shop/?region=eu-west-1`);
+    expect(err).to.contain("keep a copy of raftkv-setup/backup.key").and.contain("raftkv-setup/backup.env");
+    for (const name of ["backup.key", "backup.env"]) expect(statSync(at(name)).mode & 0o777).to.equal(0o600);
+    const key = readFileSync(at("backup.key"), "utf8");
+    rmSync(at("backup.key"));
+    await refreshSetup(at("."), [
+      { name: "n1", peer: "192.0.2.1:7501" },
+      { name: "n2", peer: "db2.example:7501" },
+    ] as never);
+    await setup("member n4=192.0.2.4");
+    for (const name of ["n1", "n2", "null", "n4"])
+      expect(backupOf(name)).to.deep.equal(["s3://acme/shop?region=eu-west-1", key]);
+  });
+
+  it("says that there is no backup, adds one later, and never replaces its key or credentials", async () => {
+    expect((await attempt(THREE)).err).to.match(
+      /^note: this cluster has no backup: `raftkv setup backup .*\n$/,
+    );
+    await expectRefusal("backup", /give one location/);
+    await expectRefusal("backup s3://id:hush@acme", /^(?!.*hush).*free of credentials/);
+    writeFileSync(at("nodes/n1/install.sh"), "of an earlier version");
+    expect(await setup("backup s3://acme/shop")).to.contain("n1/install.sh root@192.0.2.1\n");
+    expect(readFileSync(at("nodes/n1/install.sh"), "utf8")).to.contain("backup.key");
+    expect(statSync(at("nodes/n1/install.sh")).mode & 0o100).to.equal(0o100);
+    const [, key] = backupOf("n1");
+    writeFileSync(at("backup.env"), "filled in");
+    await setup("backup s3://acme/other");
+    expect(backupOf("n2")).to.deep.equal(["s3://acme/other", key]);
+    expect(readFileSync(at("backup.env"), "utf8")).to.equal("filled in");
+    for (const folder of [".", "nodes/n1", "nodes/n2", "nodes/null"]) rmSync(at(`${folder}/backup.key`));
+    await expectRefusal("member n4=192.0.2.4", /the backup's key is missing/);
+    await expectRefusal("backup /mnt/backups", /the backup's key is missing/);
   });
 
   it("renews only the named certificates, and never beyond the life of the CA", async () => {

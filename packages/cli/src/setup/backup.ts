@@ -1,0 +1,70 @@
+// A setup directory keeps its backup's location, key and credentials at the top, where later members find them.
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { changedSettings } from "@raftkv/node/internal/light";
+import { usageError } from "../base/errors.js";
+import { readTextFile } from "../input/text-file.js";
+import { BACKUP_KEY, SETTINGS_FILE, installerFiles } from "./folders.js";
+import type { Backup } from "./folders.js";
+import type { Machine } from "./machines.js";
+import { writeAll } from "./write-all.js";
+
+const LOCATION = "backup-to";
+export const BACKUP_VARIABLES = "backup.env";
+
+/** The variables of whoever runs `setup` are not copied, because they usually allow far more than a node needs. */
+const VARIABLES_TEMPLATE = `# The credentials for the backup's bucket. Each install.sh gives them to its node.
+AWS_ACCESS_KEY_ID=
+AWS_SECRET_ACCESS_KEY=
+`;
+
+export const needsVariables = (location: string): boolean =>
+  location.startsWith("s3://") && !location.endsWith("credentials=role");
+
+export const newBackup = (location: string): Backup => ({
+  location,
+  key: `${randomBytes(32).toString("hex")}\n`,
+});
+
+/** Returns the files for the top of the directory. */
+export function backupFiles({ key, location }: Backup): Record<string, string> {
+  const variables = needsVariables(location) ? { [BACKUP_VARIABLES]: VARIABLES_TEMPLATE } : {};
+  return { [LOCATION]: `${location}\n`, [BACKUP_KEY]: key, ...variables };
+}
+
+/** The user may have moved the top copy to a safe place. A new key would make the backup unreadable. */
+function keyIn(directory: string, members: readonly Machine[]): string | null {
+  const folders = [directory, ...members.map(({ name }) => join(directory, "nodes", name))];
+  const path = folders.map((folder) => join(folder, BACKUP_KEY)).find((one) => existsSync(one));
+  if (path !== undefined) return readTextFile(path);
+  if (!existsSync(join(directory, LOCATION))) return null;
+  throw usageError(`the backup's key is missing: put it back as ${join(directory, BACKUP_KEY)}`, "BAD_INPUT");
+}
+
+export function readBackup(directory: string, members: readonly Machine[]): Backup | null {
+  const path = join(directory, LOCATION);
+  if (!existsSync(path)) return null;
+  return { location: readTextFile(path).trim(), key: keyIn(directory, members) ?? "" };
+}
+
+/** Gives an existing directory a backup, or another location. It replaces neither a key nor credentials. */
+export function setBackup(directory: string, members: readonly Machine[], location: string): void {
+  const key = keyIn(directory, members) ?? newBackup(location).key;
+  const files = new Map<string, string>();
+  const add = (folder: string, contents: Readonly<Record<string, string>>): void => {
+    for (const [name, text] of Object.entries(contents)) {
+      const isKept = [BACKUP_KEY, BACKUP_VARIABLES].includes(name) && existsSync(join(folder, name));
+      if (!isKept) files.set(join(folder, name), text);
+    }
+  };
+  add(directory, backupFiles({ location, key }));
+  const changes = { "backup-to": location, "backup-key-file": `\${configDir}/${BACKUP_KEY}` };
+  for (const folder of members.map(({ name }) => join(directory, "nodes", name))) {
+    if (!existsSync(join(folder, SETTINGS_FILE))) continue;
+    const settings = changedSettings(join(folder, SETTINGS_FILE), changes);
+    // The installer of an earlier version would leave the key behind.
+    add(folder, { ...installerFiles(), [BACKUP_KEY]: key, [SETTINGS_FILE]: settings });
+  }
+  writeAll(files);
+}
