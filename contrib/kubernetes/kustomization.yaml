@@ -1,5 +1,5 @@
 # Runs three members with mutual TLS: kubectl apply --kustomize contrib/kubernetes
-# docs/kubernetes.md explains how to create the image and the two Secrets first.
+# docs/kubernetes.md explains how to create the image, the Secrets and the ConfigMap first.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: raftkv
@@ -7,7 +7,7 @@ resources:
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml
-  - backup.yaml
+  - verify.yaml
 images:
   - name: raftkv
     newName: registry.example.org/raftkv

@@ -50,6 +50,8 @@ spec:
             # The data is in a subdirectory of the volume, so that a restore can set the old data aside.
             - --data-dir=/var/lib/raftkv/data
             - --history-keep-ms=1h
+            # The location is RAFTKV_BACKUP_TO in the ConfigMap. With this flag, a node refuses to start without one.
+            - --backup-key-file=/etc/raftkv-backup/backup.key
             # [::] stands for every address of the pod, in IPv4 and in IPv6.
             - --listen-client=[::]:7401
             - --advertise-client=$(POD).$(DOMAIN):7401
@@ -73,9 +75,10 @@ spec:
             # These variables are for the command, as in `kubectl exec raftkv-0 -- raftkv status`.
             - { name: RAFTKV_ENDPOINTS, value: "$(POD).$(DOMAIN):7401" }
             - { name: RAFTKV_CLIENT_DIR, value: /etc/raftkv }
-          # This ConfigMap holds RAFTKV_JOIN once the cluster has formed, and any further settings.
+          # The ConfigMap holds the backup's location and any further settings. A role makes the Secret needless.
           envFrom:
-            - configMapRef: { name: raftkv, optional: true }
+            - configMapRef: { name: raftkv }
+            - secretRef: { name: raftkv-backup-env, optional: true }
           ports:
             - { name: client, containerPort: 7401 }
             - { name: peer, containerPort: 7501 }
@@ -109,7 +112,10 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/raftkv }
             - { name: tls, mountPath: /etc/raftkv, readOnly: true }
+            - { name: backup-key, mountPath: /etc/raftkv-backup, readOnly: true }
       volumes:
+        - name: backup-key
+          secret: { secretName: raftkv-backup-key, defaultMode: 288 } # 0440
         - name: tls
           secret: { secretName: raftkv-members, defaultMode: 288 } # 0440
   volumeClaimTemplates:

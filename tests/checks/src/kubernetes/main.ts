@@ -9,14 +9,15 @@ import { raftkvByCommand, THIS_BUILD } from "@raftkv/bench/sides/raftkv";
 import { ApiServer, missingApiServer } from "@raftkv/bench/kubernetes/api-server";
 import { option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
+import { NO_S3_SERVER, installedS3Programs } from "@raftkv/kit/harness/s3-server";
 import { checkAcceptance } from "./contrib/acceptance.js";
 import { OWN_NAMESPACES, missingSandbox } from "./contrib/sandbox.js";
 import { runScenario } from "@raftkv/bench/kubernetes/scenario";
 
 const SANDBOX_MAIN = fileURLToPath(new URL("contrib/sandbox-main.js", import.meta.url));
 
-const ABOUT = `The check has three parts. The first two need a kube-apiserver, and the third needs root on Linux. A part that lacks
-what it needs is skipped.
+const ABOUT = `The check has three parts. The first two need a kube-apiserver, and the third needs root on Linux and rclone or weed.
+A part that lacks what it needs is skipped.
 
   store      runs the kube-apiserver on three fresh nodes, and checks its watches, lists, contended updates, expiry
              and compaction
@@ -52,7 +53,8 @@ async function withApiServer(
 }
 
 async function runPods(signal: AbortSignal): Promise<void> {
-  const missing = missingSandbox();
+  const noServer = installedS3Programs().length === 0 ? `they need an S3 server: ${NO_S3_SERVER}` : null;
+  const missing = missingSandbox() ?? noServer;
   if (missing !== null) return void process.stdout.write(`SKIPPED: the pods, because ${missing}\n`);
   process.stdout.write("Starting the pods in namespaces of their own\n");
   await withFolder(tmpdir(), async (directory) => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { text } from "node:stream/consumers";
 import type { ApiServer } from "@raftkv/bench/kubernetes/api-server";
-import { MANIFESTS, NAMESPACE, backupTemplate, memberTemplate, restoreJob } from "./manifests.js";
+import { MANIFESTS, NAMESPACE, memberTemplate, restoreJobs, verifyTemplate } from "./manifests.js";
 import type { Manifest, PodTemplate } from "./manifests.js";
 
 const POD_SECURITY = {
@@ -26,14 +26,13 @@ function podOf(name: string, { spec }: PodTemplate, changes: object = {}): Manif
 /** Creates every manifest, and a pod from each template, since Pod Security is enforced only on pods. */
 export async function checkAcceptance(api: ApiServer): Promise<void> {
   await api.call("POST", "/api/v1/namespaces", { metadata: { name: NAMESPACE, labels: POD_SECURITY } });
-  const restore = restoreJob("raftkv-0", "backup.snap");
   const member = memberTemplate("raftkv-0");
   const pods = [
     podOf("member", member),
-    podOf("backup", backupTemplate()),
-    podOf("restore", restore.spec.template),
+    podOf("verify", verifyTemplate()),
+    ...restoreJobs().map(({ metadata, spec }) => podOf(metadata.name, spec.template)),
   ];
-  for (const manifest of [...MANIFESTS, restore, ...pods]) {
+  for (const manifest of [...MANIFESTS, ...restoreJobs(), ...pods]) {
     const objection = await objectionTo(api, manifest);
     assert.equal(objection, null, `${manifest.kind} ${manifest.metadata.name}: ${objection}`);
   }

@@ -64,9 +64,12 @@ export class Kubelet {
     const { fsGroup, runAsGroup, runAsUser } = spec.securityContext;
     const env = this.#environment(name, container);
     const mounts = container.volumeMounts.map(({ mountPath, name: volume, readOnly = false }) => {
-      const { persistentVolumeClaim, secret } = spec.volumes.find((one) => one.name === volume) ?? {};
+      const { emptyDir, persistentVolumeClaim, secret } =
+        spec.volumes.find((one) => one.name === volume) ?? {};
       if (secret !== undefined)
         return { source: this.#projected(secret, fsGroup), target: mountPath, readOnly: true };
+      if (emptyDir !== undefined)
+        return { source: this.#claimed(`${volume}-${link.name}`, fsGroup), target: mountPath, readOnly };
       if (persistentVolumeClaim === undefined) throw new Error(`${name} has no volume named ${volume}`);
       return { source: this.#claimed(persistentVolumeClaim.claimName, fsGroup), target: mountPath, readOnly };
     });
@@ -83,7 +86,12 @@ export class Kubelet {
   #environment(pod: string, { env, envFrom = [] }: ContainerSpec): Entries {
     const fields: Entries = { "metadata.name": pod, "metadata.namespace": NAMESPACE };
     const all: Record<string, string> = {};
-    for (const { configMapRef } of envFrom) Object.assign(all, this.configMaps.get(configMapRef.name));
+    for (const { configMapRef, secretRef } of envFrom)
+      Object.assign(
+        all,
+        this.configMaps.get(configMapRef?.name ?? ""),
+        this.secrets.get(secretRef?.name ?? ""),
+      );
     for (const { name, value = "", valueFrom } of env)
       all[name] = valueFrom === undefined ? expand(value, all) : (fields[valueFrom.fieldRef.fieldPath] ?? "");
     return all;

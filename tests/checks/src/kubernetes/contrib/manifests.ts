@@ -23,7 +23,7 @@ export interface ContainerSpec {
     readonly value?: string;
     readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
   }[];
-  readonly envFrom?: readonly { readonly configMapRef: { readonly name: string } }[];
+  readonly envFrom?: readonly Partial<Record<"configMapRef" | "secretRef", { readonly name: string }>>[];
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
   readonly volumeMounts: readonly {
     readonly name: string;
@@ -48,6 +48,7 @@ export interface PodTemplate {
     readonly volumes: readonly {
       readonly name: string;
       readonly secret?: { readonly secretName: string; readonly defaultMode: number };
+      readonly emptyDir?: object;
       readonly persistentVolumeClaim?: { readonly claimName: string };
     }[];
   };
@@ -102,13 +103,10 @@ export function manifestOf<Kind extends keyof Specs>(kind: Kind, name: string): 
   return found as Manifest<Specs[Kind]>;
 }
 
-/** Fills in restore.yaml as the manual's `sed` does. */
-export function restoreJob(member: string, snapshot: string): Manifest<Specs["Job"]> {
-  const text = contribText("kubernetes/restore.yaml")
-    .replaceAll("@IMAGE@", "raftkv")
-    .replaceAll("@MEMBER@", member)
-    .replaceAll("@SNAPSHOT@", snapshot);
-  return parse(text) as Manifest<Specs["Job"]>;
+export function restoreJobs(): readonly Manifest<Specs["Job"]>[] {
+  return (
+    parse(contribText("kubernetes/restore.yaml"), { merge: true }) as { items: Manifest<Specs["Job"]>[] }
+  ).items;
 }
 
 /** Returns the template of a member's pod, with the volumes that the StatefulSet controller adds. */
@@ -121,6 +119,6 @@ export function memberTemplate(pod: string): PodTemplate {
   return { ...template, spec: { ...template.spec, volumes: [...template.spec.volumes, ...claimed] } };
 }
 
-export function backupTemplate(): PodTemplate {
-  return manifestOf("CronJob", "raftkv-backup").spec.jobTemplate.spec.template;
+export function verifyTemplate(): PodTemplate {
+  return manifestOf("CronJob", "raftkv-verify").spec.jobTemplate.spec.template;
 }

@@ -1,23 +1,22 @@
 // Plays the life of the StatefulSet in the sandbox: forming, an update, a lost volume, a backup and a restore.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
+import { startS3Server } from "@raftkv/kit/harness/s3-server";
 import { Kubelet } from "./kubelet.js";
 import type { Pod } from "./kubelet.js";
-import { NAMESPACE, backupTemplate, manifestOf, memberTemplate, restoreJob } from "./manifests.js";
+import { NAMESPACE, manifestOf, memberTemplate, restoreJobs, verifyTemplate } from "./manifests.js";
 import { Writer, forward } from "./one-address.js";
 import type { Sandbox } from "./sandbox.js";
-import { commandInManual, createSecrets } from "./secrets.js";
+import { OPERATOR, commandInManual, createSecrets } from "./secrets.js";
 import type { ClientTls } from "./secrets.js";
 
 export const SERVICE_HOST = `raftkv.${NAMESPACE}.svc`;
 /** A new pod's name stays unknown, or leads to its old address, for this long. */
 const DNS_LAG_MS = 3_000;
+const S3_PORT = 9000;
 const CLIENT_TIMEOUT_MS = 20_000;
 const WAIT = { limitMs: 120_000, everyMs: 100 };
 
@@ -66,11 +65,18 @@ class Members {
 export async function rehearseKubernetes(sandbox: Sandbox, step: Step): Promise<void> {
   const kubelet = new Kubelet(sandbox);
   const members = new Members(sandbox, kubelet);
+  const s3 = await startS3Server();
+  const s3Port = Number(/\d+$/.exec(s3.url)?.[0]);
+  const toS3 = await forward(S3_PORT, () => [{ host: "127.0.0.1", port: s3Port }]);
+  const url = s3.url.replace(`127.0.0.1:${s3Port}`, `${SERVICE_HOST}:${S3_PORT}`);
   try {
-    await play(kubelet, members, createSecrets(kubelet, sandbox.directory), step);
+    await play(kubelet, members, createSecrets(kubelet, sandbox.directory, { url, env: s3.env }), step);
   } catch (error) {
     for (const [name, { output }] of members.pods) console.error(`--- ${name}\n${output.slice(-3000)}`);
     throw error;
+  } finally {
+    toS3.close();
+    await s3.close();
   }
 }
 
@@ -85,7 +91,9 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
   const open = (): Promise<Client> =>
     connect({ endpoints: [`${SERVICE_HOST}:${port}`], tls, timeoutMs: CLIENT_TIMEOUT_MS });
   /** Runs the command with a member's own variables, as `kubectl exec` does. */
-  const status = async (): Promise<{ name: string; role: string; serverId: string }[]> => {
+  const status = async (): Promise<
+    { name: string; role: string; serverId: string; backup: { revision: number | null } | null }[]
+  > => {
     const { metadata, spec } = memberTemplate("raftkv-0");
     const container = { ...spec.containers[0], command: ["raftkv"], args: ["status", "--json"] };
     return JSON.parse(
@@ -95,13 +103,20 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
 
   await step("three pods form a cluster, although their names resolve late", async () => {
     await members.start(...members.names);
-    kubelet.configMaps.set("raftkv", { RAFTKV_JOIN: "true" });
   });
   await step("the manual's command turns authentication on", async () => {
-    // The backup's pod has root's certificate and a single address, as the operator does.
-    const { metadata, spec } = backupTemplate();
-    const container = { ...spec.containers[0], command: ["raftkv"], args: commandInManual("auth") };
-    const output = await kubelet.runJob({ metadata, spec: { ...spec, containers: [container] } });
+    const { metadata, spec } = memberTemplate("raftkv-0");
+    const container = {
+      command: ["raftkv"],
+      args: commandInManual("auth"),
+      env: [
+        { name: "RAFTKV_ENDPOINTS", value: `${SERVICE_HOST}:${port}` },
+        { name: "RAFTKV_CLIENT_DIR", value: "/etc/raftkv" },
+      ],
+      volumeMounts: [{ name: "tls", mountPath: "/etc/raftkv" }],
+    };
+    const volumes = [{ name: "tls", secret: { secretName: OPERATOR, defaultMode: 0o440 } }];
+    const output = await kubelet.runJob({ metadata, spec: { ...spec, containers: [container], volumes } });
     assert.match(output, /authentication is on/);
   });
   const client = await open();
@@ -131,74 +146,40 @@ async function play(kubelet: Kubelet, members: Members, tls: ClientTls, step: St
     return writer.summary;
   });
 
-  let snapshot = "";
-  await step("the CronJob saves and verifies a snapshot, and deletes the oldest", async () => {
-    snapshot = await backUp(kubelet);
-  });
-  await step("the CronJob recovers from a full volume, and keeps the last good snapshot", () =>
-    backUpOnFullVolume(kubelet, readFileSync(join(kubelet.volume("raftkv-backups"), snapshot))),
-  );
-  await step("the restore Job brings that snapshot back", async () => {
-    await client.put(`written/after the backup`, "-1");
-    await client.close();
-    await Promise.all(members.names.map((name) => members.stop(name)));
-    for (const name of members.names) await kubelet.runJob(restoreJob(name, snapshot).spec.template);
+  const stopAll = () => Promise.all(members.names.map((name) => members.stop(name)));
+  const startRestored = async (): Promise<void> => {
     await members.start(...members.names);
     const restored = await open();
     await writer.verify(restored);
     assert.equal((await restored.auth.status()).enabled, true);
     await restored.close();
-  });
-  await Promise.all(members.names.map((name) => members.stop(name)));
-  service.close();
-}
-
-/** Runs the CronJob's pod on a new volume, and again on one with all its snapshots. Returns the newest one's name. */
-async function backUp(kubelet: Kubelet): Promise<string> {
-  const template = backupTemplate();
-  const volume = kubelet.volume("raftkv-backups");
-  const snapshots = (): string[] =>
-    readdirSync(volume)
-      .filter((name) => name.endsWith(".snap"))
-      .sort();
-  await kubelet.runJob(template);
-  assert.equal(snapshots().length, 1);
-  const keep = Number(template.spec.containers[0].env.find(({ name }) => name === "KEEP")?.value);
-  for (let year = 1900; year < 1900 + keep; year += 1)
-    writeFileSync(join(volume, `${year}-01-01T000000Z.snap`), "");
-  await kubelet.runJob(template);
-  assert.equal(snapshots().length, keep);
-  assert.notEqual(snapshots()[0], "1900-01-01T000000Z.snap");
-  return snapshots().at(-1) as string;
-}
-
-async function backUpOnFullVolume(kubelet: Kubelet, snapshot: Buffer): Promise<void> {
-  const volume = kubelet.volume("raftkv-backups");
-  const [old, good, bad] = [1901, 1902, 1903].map((year) => `${year}-01-01T000000Z.snap`) as [
-    string,
-    string,
-    string,
-  ];
-  const fill = (name: string): void => {
-    const { bavail, bsize } = statfsSync(volume);
-    writeFileSync(join(volume, name), Buffer.alloc(bavail * bsize), { flag: "a" });
   };
-  execFileSync("mount", ["-t", "tmpfs", "-o", "size=16m,mode=777", "backups", volume]);
-  try {
-    writeFileSync(join(volume, good), snapshot);
-    writeFileSync(join(volume, bad), "");
-    mkdirSync(join(volume, "unverified"));
-    writeFileSync(join(volume, ".unverified.0123456789ab.tmp"), "");
-    fill(old);
-    await kubelet.runJob(backupTemplate());
-    const [, , newest = "", ...others] = readdirSync(volume).sort();
-    assert.deepEqual([readdirSync(volume).sort().slice(0, 2), others], [[good, bad], []]);
-    // Now the newest snapshot is damaged, and a file that the job does not own takes the rest of the volume.
-    writeFileSync(join(volume, newest), "");
-    fill("other");
-    await assert.rejects(kubelet.runJob(backupTemplate()), /enlarge it/);
-    assert.deepEqual(readdirSync(volume).sort(), [good, "other"]);
-  } finally {
-    execFileSync("umount", [volume]);
-  }
+  await step("the CronJob verifies the backup", async () => void (await kubelet.runJob(verifyTemplate())));
+  await step("the restore Jobs bring an earlier moment back", async () => {
+    const { revision } = await client.put("written/by mistake", "-1");
+    await client.close();
+    await stopAll();
+    for (const {
+      metadata,
+      spec: { template },
+    } of restoreJobs()) {
+      const [container] = template.spec.containers;
+      const env = [...container.env, { name: "OPTIONS", value: `--revision ${revision - 1}` }];
+      const spec = { ...template.spec, containers: [{ ...container, env }] as const };
+      await kubelet.runJob({ ...template, spec }, `${metadata.name}-x7k2p`);
+    }
+    await startRestored();
+  });
+  await step("all volumes are lost, and the members restore themselves", async () => {
+    await until(
+      "the restored cluster has a backup",
+      async () => (await status()).some(({ backup }) => backup?.revision),
+      WAIT,
+    );
+    await stopAll();
+    for (const name of members.names) kubelet.loseVolume(`data-${name}`);
+    await startRestored();
+  });
+  await stopAll();
+  service.close();
 }

@@ -20,7 +20,8 @@ const HOSTS_BYTES = 2048;
 /** Sets up the bridge, and an image that has the host's programs and this checkout's build. */
 const SET_UP = `
 ip link set lo up
-ip link add name hub type bridge
+# Without an address of its own, the bridge takes one from a pod, and is unreachable for a while when that pod ends.
+ip link add name hub address 02:00:00:00:00:01 type bridge
 ip address add ${OWN_ADDRESS}/24 dev hub
 ip address add ${OWN_ADDRESS_V6}/64 dev hub nodad
 ip link set hub up
