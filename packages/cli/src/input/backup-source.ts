@@ -32,6 +32,8 @@ export interface OpenBackup {
   readonly folder: ReturnType<NodePackage.Destination["folder"]>;
   readonly point: Point;
   readonly work: Work;
+  /** Says that the last cluster was passed over for an earlier one, or is null. */
+  readonly unfinished: string | null;
 }
 
 const CLUSTER_FOLDER = /^[\da-f]{32}$/;
@@ -90,8 +92,10 @@ export function withBackup<T>(
     const destination = new node.Destination(url, keyFileIn(context, argv), context.env);
     const onWarning = (text: string): void => void context.err.write(`warning: ${visible(text)}\n`);
     const newest = clusters.at(-1);
-    if (asked === null && point === null && newest !== backup)
-      onWarning(`cluster ${newest?.clusterId} wrote here later, but has no complete snapshot`);
+    const unfinished =
+      asked === null && point === null && newest !== backup
+        ? `cluster ${newest?.clusterId} wrote here later, but cannot be restored: it has no complete snapshot`
+        : null;
     const progress = bytesProgress(context, doing);
     try {
       return await withScratch((directory) => {

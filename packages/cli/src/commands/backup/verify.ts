@@ -20,11 +20,15 @@ export async function verify(context: Context, argv: VerifyArguments): Promise<E
     context,
     argv,
     { doing: "verifying", point: null },
-    async ({ backup, clusters, folder, node, work }) => ({
-      ...(await node.verifyBackup(folder, backup, argv.all, work)),
-      clusterId: backup.clusterId,
-      others: clusters.filter((other) => other !== backup).map((other) => other.clusterId),
-    }),
+    async ({ backup, clusters, folder, node, unfinished, work }) => {
+      const verdict = await node.verifyBackup(folder, backup, argv.all, work);
+      return {
+        ...verdict,
+        problems: [...verdict.problems, ...(unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }])],
+        clusterId: backup.clusterId,
+        others: clusters.filter((other) => other !== backup).map((other) => other.clusterId),
+      };
+    },
   );
   const exitCode = problems.length === 0 ? EXIT.done : EXIT.negative;
   if (argv.all && argv.cluster === undefined && others.length > 0)

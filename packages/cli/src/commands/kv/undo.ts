@@ -171,19 +171,19 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     selection[name] = moment;
   }
   if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
-  const beganAt = new Date();
+  let until = new Date();
   const revert: Revert = async (client, options) => {
     // A continuation must select the same deletions, so the end is fixed by the cluster's clock and not by this one.
     if (selection.until === undefined && !argv.dryRun) {
       const since = selection.since === undefined ? {} : { since: selection.since };
       const [newest] = (await client.history(keys, { ...since, limit: 1 })).entries;
       if (newest !== undefined && newest.time !== null && !newest.isTimeApproximate)
-        selection.until = newest.time;
+        until = newest.time;
     }
     return client.undelete<Uint8Array>(keys, { ...options, ...selection });
   };
   const result = await run(context, argv, revert, (more) =>
-    undeleteLine(context, argv, { until: beganAt, ...selection }, more),
+    undeleteLine(context, argv, { until, ...selection }, more),
   );
   const hints = [
     "found no such deletion by a client",

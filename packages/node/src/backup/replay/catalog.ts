@@ -81,6 +81,12 @@ export function choose(
       "BACKUP_GAP",
       `the backup in ${url} does not reach back so far: ${periodsText(named)}`,
     );
+  // A later cluster may have run at that time, and have pruned it since.
+  if (point instanceof Date && point.getTime() > chosen.toMs && chosen !== named.at(-1))
+    throw new BackupError(
+      "BACKUP_GAP",
+      `the backup in ${url} lacks that time: ${periodsText(named)}. --cluster ${chosen.clusterId} takes the last moment before it`,
+    );
   const rivals = holding.length > 0 ? holding : begun.filter(({ toMs }) => toMs >= chosen.fromMs);
   if (rivals.every((rival) => rival === chosen)) return chosen;
   throw new BackupError(
