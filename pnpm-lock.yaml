@@ -30,9 +30,6 @@ importers:
       level:
         specifier: ^10.0.0
         version: 10.0.0
-      minio:
-        specifier: 8.0.7
-        version: 8.0.7
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
@@ -45,9 +42,6 @@ importers:
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
-      sax:
-        specifier: ^1.8.1
-        version: 1.8.1
       ws:
         specifier: ^8.23.0
         version: 8.23.0
@@ -143,6 +137,9 @@ importers:
         specifier: ^4.6.7
         version: 4.6.7
     optionalDependencies:
+      minio:
+        specifier: 8.0.7
+        version: 8.0.7
       pino-pretty:
         specifier: ^13.2.0
         version: 13.2.0
@@ -237,9 +234,6 @@ importers:
       level:
         specifier: ^10.0.0
         version: 10.0.0
-      minio:
-        specifier: 8.0.7
-        version: 8.0.7
       reflect-metadata:
         specifier: ^0.2.2
         version: 0.2.2
@@ -393,9 +387,6 @@ importers:
       raft-ts:
         specifier: workspace:*
         version: link:../raft
-      sax:
-        specifier: ^1.8.1
-        version: 1.8.1
       ws:
         specifier: ^8.23.0
         version: 8.23.0

@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join, relative, resolve, sep } from "node:path";
+import { crc32 } from "node:zlib";
 import { rolldown } from "rolldown";
 import { BUNDLE, PAGE, PAGE_SOURCES, pageFiles, setupFiles } from "./build.mjs";
 
@@ -11,8 +12,8 @@ const MAIN = join(CLI, "main.js");
 const NODE_MODULES = ["server/node.js", "embed/child.js", "commands/node.js", "main.js"].map((path) =>
   join(CLI, path),
 );
-/** These libraries have native code, are optional, or are large and rarely needed, so they are loaded from node_modules. */
-const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate", "minio"];
+/** These libraries have native code or are optional, so they are loaded from node_modules. */
+const EXTERNAL = ["level", "fs-native-extensions", "bufferutil", "utf-8-validate"];
 /** yargs needs these only to lay out a help text, and they load Unicode tables. Each exports one function. */
 const LAYOUT_LIBRARIES = ["cliui", "string-width"];
 const OUR_MODULE = /\/packages\/[^/]+\/dist\//;
@@ -50,7 +51,8 @@ const deferLayoutLibraries = {
 
 /**
  * The entry of `raftkv node` imports the node statically. That keeps the node in one scope, where V8 can inline across
- * modules, and in one file, so a running node loads nothing from a bundle that an upgrade has replaced.
+ * modules, and in one file, so a running node loads nothing from a bundle that an upgrade has replaced. Only the library
+ * for S3 has a file of its own, which a node with such a backup loads as it starts.
  */
 const nodeEntry = {
   name: "node-entry",
@@ -101,8 +103,10 @@ async function chunksOf(name, input, roots, plugins) {
     format: "cjs",
     strict: true,
     entryFileNames: "[name].cjs",
-    // The hash keeps a running command from loading a chunk of another build.
-    chunkFileNames: `${name}.[name].[hash].cjs`,
+    // The hash keeps a running command from loading a chunk of another build. The code cache omits the hash, so
+    // chunks of equally named modules need another mark, or they would evict each other at every run.
+    chunkFileNames: ({ moduleIds }) =>
+      `${name}.[name]-${crc32(shownPath(moduleIds.at(-1) ?? "")).toString(16)}.[hash].cjs`,
     dynamicImportInCjs: false,
     // Errors and log lines show the names of classes.
     keepNames: true,

@@ -9,7 +9,6 @@ module.exports = [
   // The bundle finds its worker, its page and its libraries beside the unbundled modules.
   () => require("../dist/embed/child.js"),
   () => require("level"),
-  () => require("minio"),
   path.join(__dirname, "../dist/bundle"),
   // This library computes the path of its native code in a way that no tracer follows.
   path.join(path.dirname(require.resolve("fs-native-extensions")), "prebuilds"),

@@ -19,6 +19,7 @@ const CAUSES: readonly (readonly [RegExp, BackupErrorCode, string])[] = [
   [/InvalidAccessKeyId|SignatureDoesNotMatch|ExpiredToken|InvalidToken/, "BACKUP_DENIED", "the credentials are refused: check the AWS_* variables, and endpoint= in the URL"],
   [/^40[13]|AccessDenied/, "BACKUP_DENIED", "access is denied: allow s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"],
   [/CERT|SELF_SIGNED|UNABLE_TO_VERIFY/, "BACKUP_UNAVAILABLE", "the server's certificate is not trusted: check endpoint=, or name its authority in NODE_EXTRA_CA_CERTS"],
+  [/MODULE_NOT_FOUND/, "BACKUP_UNAVAILABLE", "the library for S3 is missing: install the package minio"],
   [/^5/, "BACKUP_UNAVAILABLE", "the server fails: check its health and its free space"],
 ];
 
