@@ -37,7 +37,10 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     };
     const printed: string[] = [];
     const run = async (...args: string[]): Promise<string> => {
-      const { code, err, out } = await raftkv(args, { cwd, env: { ...env, RAFTKV_CLIENT_DIR: "raftkv-setup/clients/root" } });
+      const { code, err, out } = await raftkv(args, {
+        cwd,
+        env: { ...env, RAFTKV_CLIENT_DIR: "raftkv-setup/clients/root" },
+      });
       printed.push(out.toString(), err);
       if (code !== 0) throw new Error(err);
       return out.toString();
@@ -46,7 +49,10 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     const started: CommandProcess[] = [];
     const folder = (name: string): string => join(cwd, "raftkv-setup/nodes", name);
     const start = (name: string, more = {}): CommandProcess => {
-      const node = startCommand(["node", "start", "--config", join(folder(name), "raftkv.yaml")], cwd, { ...env, ...more });
+      const node = startCommand(["node", "start", "--config", join(folder(name), "raftkv.yaml")], cwd, {
+        ...env,
+        ...more,
+      });
       running.set(name, node);
       started.push(node);
       return node;
@@ -85,7 +91,11 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     const write = async (writer: number): Promise<void> => {
       for (let count = 0; ; count += 1) {
         const name = `orders/${writer}/${count}`;
-        acknowledged.push({ key: name, revision: (await ann.put(name, "v")).revision, atMs: performance.now() });
+        acknowledged.push({
+          key: name,
+          revision: (await ann.put(name, "v")).revision,
+          atMs: performance.now(),
+        });
         if (writer === 0) token = await root.withLock("job", (lock) => lock.token);
       }
     };
@@ -95,7 +105,10 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
       const revision = await shipped();
       return revision > begun ? revision : null;
     });
-    await until("the cluster is well ahead of that", () => (acknowledged.at(-1)?.revision ?? 0) > promised + 500);
+    await until(
+      "the cluster is well ahead of that",
+      () => (acknowledged.at(-1)?.revision ?? 0) > promised + 500,
+    );
     await kill(...NAMES);
     await Promise.all([ann.close(), root.close(), load]);
     for (const name of NAMES) rmSync(join(folder(name), "data"), { recursive: true });
@@ -112,17 +125,25 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
       }),
     );
 
-    const formed = started.flatMap((node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? []);
+    const formed = started.flatMap(
+      (node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? [],
+    );
     expect(new Set(formed).size).to.equal(2);
     const [newRoot, newAnn] = [await open(), await open(ANN)];
     const kept = new Set<string>();
     for await (const { key: name } of newAnn.range({ prefix: "orders/" })) kept.add(name);
     const lost = acknowledged.filter((one) => !kept.has(one.key));
-    const lastKept = Math.max(...acknowledged.filter((one) => kept.has(one.key)).map(({ revision }) => revision));
+    const lastKept = Math.max(
+      ...acknowledged.filter((one) => kept.has(one.key)).map(({ revision }) => revision),
+    );
     expect(lost.filter(({ revision }) => revision <= Math.max(promised, lastKept))).to.deep.equal([]);
     const lostMs = (lost.at(-1)?.atMs ?? 0) - (lost[0]?.atMs ?? 0);
-    console.log(`      lost ${lost.length} of ${acknowledged.length} writes, those of the last ${Math.round(lostMs)} ms`);
-    expect(await newAnn.get("ballast/0").catch((error: { code: string }) => error.code)).to.equal("PERMISSION_DENIED");
+    console.log(
+      `      lost ${lost.length} of ${acknowledged.length} writes, those of the last ${Math.round(lostMs)} ms`,
+    );
+    expect(await newAnn.get("ballast/0").catch((error: { code: string }) => error.code)).to.equal(
+      "PERMISSION_DENIED",
+    );
     expect(await newRoot.count({ prefix: "ballast/" })).to.equal(BALLAST_VALUES);
     expect(await newRoot.stream("events").info()).to.include({ first: 0, next: 2 });
     const jobs: unknown[] = [];
@@ -135,6 +156,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     await until("the new cluster has a backup of its own", async () => (await shipped()) > 1e11);
     expect(await run("backup", "verify", server.url, "--all")).to.contain(`${formed.at(-1)} is intact`);
     const said = [...printed, ...started.map((node) => node.output())].join();
-    for (const secret of [key, server.env["AWS_SECRET_ACCESS_KEY"], ANN.password]) expect(said).not.to.contain(secret);
+    for (const secret of [key, server.env["AWS_SECRET_ACCESS_KEY"], ANN.password])
+      expect(said).not.to.contain(secret);
   });
 });

@@ -127,23 +127,32 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       await expectRestored(cluster, "value", seen);
     }));
 
-  it("discards a store that was moved in before node.json was written", () =>
-    simulate({ settings: RESTORING }, async (cluster) => {
-      const seen = await writeAndLoseAll(cluster, "value");
-      const { disk } = cluster.machine("n1");
-      const rename = disk.rename.bind(disk);
-      let crashed = null as typeof disk | null;
-      disk.rename = (from, to) => {
-        rename(from, to);
-        if (from.endsWith("auto-restore/store")) crashed = disk.copy();
-      };
-      launchAll(cluster);
-      await until("n1 has moved its store in", () => crashed !== null, SLOWLY);
-      for (const name of cluster.names) cluster.wipe(name);
-      cluster.machine("n1").disk = crashed as typeof disk;
-      launchAll(cluster);
-      await expectRestored(cluster, "value", seen);
-    }));
+  for (const isKept of [true, false])
+    it(`discards a store that was moved in before node.json, and ${isKept ? "restores again" : "begins empty without the backup"}`, () =>
+      simulate({ settings: RESTORING }, async (cluster) => {
+        const seen = await writeAndLoseAll(cluster, "value");
+        // No callback ends between the two steps, so the disk is copied in between instead of losing power.
+        const { disk } = cluster.machine("n1");
+        const rename = disk.rename.bind(disk);
+        let crashed = null as typeof disk | null;
+        disk.rename = (from, to) => {
+          rename(from, to);
+          if (from.endsWith("auto-restore/store")) crashed = disk.copy();
+        };
+        cluster.backup.bucket.impair({
+          kind: "fails",
+          hits: ({ kind, machine }) => crashed === null && kind === "get" && machine.name !== "n1",
+        });
+        launchAll(cluster);
+        const found = await until("n1 has moved its store in", () => crashed, SLOWLY);
+        for (const name of cluster.names) cluster.wipe(name);
+        cluster.machine("n1").disk = found;
+        if (!isKept) cluster.backup.bucket.objects.clear();
+        launchAll(cluster);
+        if (isKept) return expectRestored(cluster, "value", seen);
+        await allVote(cluster);
+        expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
+      }));
 
   it("comes back although the location fails some requests for a while", () =>
     simulate({ settings: RESTORING }, async (cluster) => {

@@ -40,8 +40,11 @@ describe("machines that were rolled back (B3)", () => {
         const { bucket } = cluster.backup;
         await backedUp(cluster);
         const rollBack = await saveMachines(cluster);
-        await write(cluster, "first", 30);
-        await backedUp(cluster);
+        // The last object begins beyond the copies' end, so only its index gives them away at first.
+        for (const count of [25, 5]) {
+          await write(cluster, "first", count);
+          await backedUp(cluster);
+        }
         if (last === "snapshot")
           await until("there is a second snapshot", () => bucket.names("/snapshots/").length === 2);
         await rollBack();
@@ -111,7 +114,9 @@ describe("log objects (B2)", () => {
       await write(cluster, "second", 30);
       await backedUp(cluster);
       for (const [name, bytes] of hidden) objects.set(name, bytes);
-      expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_DIVERGED" });
+      const error = await failure(restoredValue(cluster, null, "history"));
+      expect(error).to.include({ code: "BACKUP_DIVERGED" });
+      expect(error.message).to.include("two copies of the cluster");
       expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.include("BACKUP_DIVERGED");
     }));
 

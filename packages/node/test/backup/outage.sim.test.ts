@@ -17,12 +17,13 @@ import {
 
 const MIB = 2 ** 20;
 const MINUTE_MS = 60_000;
-/** The alert fires once any member's raftkv_backup_lag_seconds exceeds this. */
+const LAG = "raftkv_backup_lag_seconds";
+/** The alert fires once the lag of any member exceeds this. */
 const ALERT_SECONDS = 120;
 const COMPACTED = /compacted the log/;
 
 async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
-  const lags = cluster.running.map((name) => cluster.metric(name, "raftkv_backup_lag_seconds"));
+  const lags = cluster.running.map((name) => cluster.metric(name, LAG));
   return Math.max(...(await Promise.all(lags)));
 }
 
@@ -38,17 +39,22 @@ describe("a cluster whose backup's location is out", () => {
         const end = cluster.backup.bucket.impair({ kind });
         const beganMs = cluster.world.nowMs;
         const marks: number[] = [];
+        const neverKilled = new Set(cluster.names);
         for (let minute = 1; minute <= 10; minute += 1) {
           await writeFor(cluster, client, MINUTE_MS, 3_000);
           marks.push((await client.put("minute", String(minute))).revision);
           if (minute === 3 || minute === 7) {
             const { name, term } = await cluster.leader();
             cluster.kill(name);
+            neverKilled.delete(name);
             await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
             await cluster.start();
           }
           const [lag, outSeconds] = [await lagSeconds(cluster), (cluster.world.nowMs - beganMs) / 1000];
-          if (minute >= 3) expect(lag, `after ${minute} minutes`).to.be.above(ALERT_SECONDS);
+          for (const name of minute >= 3 ? neverKilled : [])
+            expect(await cluster.metric(name, LAG), `${name} after ${minute} minutes`).to.be.above(
+              ALERT_SECONDS,
+            );
           // A follower may count from its last listing, a minute before the outage.
           expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
         }
@@ -121,6 +127,16 @@ describe("a cluster whose backup's location is out", () => {
       for (const end of ends) end();
       await backedUp(cluster);
       await leaderReports(cluster, null);
+    }));
+
+  it("changes no object when it takes a snapshot of the same index again (B1)", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      const end = bucket.impair({ kind: "fails", hits: ({ names }) => names.join().includes("/snapshots/") });
+      await until("there is a third attempt", () => linesLike(cluster, /the backup gets a snapshot/) >= 3);
+      end();
+      await backedUp(cluster);
+      await expectSound(cluster);
     }));
 
   it("has its last writes shipped by a leader that stops", () =>

@@ -46,22 +46,24 @@ describe("pruning (B7)", () => {
       await expectSound(cluster);
     }));
 
-  for (const wrong of ["the leader's clock is", "all clocks disagree, and are"])
-    it(`deletes nothing early while ${wrong} weeks ahead`, () =>
-      simulate(OPTIONS, async (cluster) => {
-        const { bucket } = cluster.backup;
-        const { client, first } = await untilSecondSnapshot(cluster);
-        const [next = ""] = cluster.others((await cluster.leader()).name);
-        const names = wrong.startsWith("all") ? cluster.names : [next];
-        for (const [at, name] of names.entries()) cluster.machine(name).wallErrorMs = (at + 1) * 30 * DAY_MS;
-        await client.members.transferLeadership({ to: next });
-        await writeFor(cluster, client, KEEP_MS - 3_000);
-        expect(bucket.names()).to.include(first);
-        for (const name of names) cluster.machine(name).wallErrorMs = 0;
-        await writeFor(cluster, client, 2 * KEEP_MS);
-        expect(bucket.names()).not.to.include(first);
-        await expectSound(cluster);
-      }));
+  it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { bucket } = cluster.backup;
+      const { client, first } = await untilSecondSnapshot(cluster);
+      const [next = ""] = cluster.others((await cluster.leader()).name);
+      for (const [at, machine] of [...cluster.machines.values()].entries())
+        machine.wallErrorMs = (at + 1) * 30 * DAY_MS;
+      await client.members.transferLeadership({ to: next });
+      await writeFor(cluster, client, KEEP_MS / 3);
+      // The leader has taken the last snapshot for an old one, so the rule of two snapshots no longer protects the first.
+      expect(bucket.names("/snapshots/")).to.have.length.above(2).and.include(first);
+      for (const name of cluster.others(next)) cluster.machine(name).wallErrorMs = 0;
+      await writeFor(cluster, client, KEEP_MS / 3);
+      expect(bucket.names()).to.include(first);
+      await writeFor(cluster, client, 2 * KEEP_MS);
+      expect(bucket.names()).not.to.include(first);
+      await expectSound(cluster);
+    }));
 
   it("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
     simulate(OPTIONS, async (cluster) => {

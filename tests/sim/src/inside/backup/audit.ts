@@ -8,6 +8,9 @@ const COMPACTED = /^info: compacted the log up to (\d+),/;
 const FIRST_SNAPSHOT = /^info: the backup gets a snapshot of index (\d+), because it has none/;
 const TRANSFER = /^\w+: (?!the backup).*snapshot of index (\d+)/;
 const RESTORING = /it is restoring cluster/;
+const FAILURE = /^error: (?:the backup to|taking and pruning).*? fails: (.*)/;
+/** The location's troubles, a rival's pruning, and a store that is replaced or damaged may fail a task. */
+const EXPECTED = /^\/backup cannot|took too long$|was not stored$|is missing$/;
 const CATCH_UP = { limitMs: 60_000, everyMs: 50 };
 
 const indexOf = (name: string): number => Number(/\/(\d{16})-/.exec(name)?.[1] ?? 0);
@@ -40,6 +43,9 @@ export class BackupAudit {
   read({ source, text }: Line): void {
     const settings = this.#cluster.settings.get(source);
     if (RESTORING.test(text)) this.#fail(`${source} restores the backup, although the cluster lives (B11)`);
+    const failure = FAILURE.exec(text)?.[1] ?? null;
+    if (failure !== null && !EXPECTED.test(failure) && source !== this.#operator.flipped)
+      this.#fail(`the backup fails on ${source}: ${failure}`);
     if (settings === undefined || settings.witness === true) return;
     const beginning = FIRST_SNAPSHOT.exec(text) ?? TRANSFER.exec(text);
     if (beginning !== null) this.#beginnings.push(Number(beginning[1]));

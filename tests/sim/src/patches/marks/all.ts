@@ -1,6 +1,7 @@
 // Marks in the product's rare branches. A long run fails if no seed reaches one, because that branch was then not tested.
 import type { Patch } from "@raftkv/kit/sim";
 import { AUTO_MARKS } from "./auto.js";
+import { BACKUP_MARKS } from "./backup.js";
 import { CLIENT_MARKS } from "./clients.js";
 import { DISK_MARKS } from "./disks.js";
 import { FORWARDING_MARKS } from "./forwarding.js";
@@ -21,6 +22,7 @@ export const MARKS: readonly Mark[] = [
   ...AUTO_MARKS,
   ...SNAPSHOT_MARKS,
   ...DISK_MARKS,
+  ...BACKUP_MARKS,
 ];
 
 export const MARK_PATCHES: readonly Patch[] = MARKS.map(({ before, file, name, when = "true" }) => ({

@@ -1,6 +1,7 @@
 // Deliberate bugs that random seeds must find. `file` is a path below `packages`.
 import type { Mutant } from "@raftkv/kit";
 import { AUTO_MUTANTS } from "./auto.js";
+import { BACKUP_MUTANTS } from "./backup.js";
 import { CALL_MUTANTS } from "./calls.js";
 import { CLIENT_MUTANTS } from "./clients.js";
 import { FORWARDING_MUTANTS } from "./forwarding.js";
@@ -22,4 +23,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...UPKEEP_MUTANTS,
   ...AUTO_MUTANTS,
   ...PAST_MUTANTS,
+  ...BACKUP_MUTANTS,
 ];

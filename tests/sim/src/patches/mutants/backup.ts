@@ -1,0 +1,167 @@
+// Bugs in the continuous backup. Seeds never lose a majority, clone a machine or damage an object, and they last for
+// seconds, so the bugs that show only then name a test.
+import { mutantsIn, noticedBy } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const testOf = (name: string): string => `packages/node/test/backup/${name}.sim.test.ts`;
+const inBackup = mutantsIn("node/src/backup/ship/backup.ts");
+const inShipper = mutantsIn("node/src/backup/ship/shipper.ts");
+const inUpload = mutantsIn("node/src/backup/ship/upload.ts");
+const inPrune = mutantsIn("node/src/backup/ship/prune.ts");
+const inCompaction = mutantsIn("node/src/group/replica/log-compaction.ts");
+const inEntries = mutantsIn("node/src/backup/replay/entries.ts");
+const inReplay = mutantsIn("node/src/backup/replay/replay.ts");
+const inToPoint = mutantsIn("node/src/backup/replay/to-point.ts");
+const inFounder = mutantsIn("node/src/backup/founding/empty-founder.ts");
+const inRestore = mutantsIn("node/src/backup/founding/restore-in-place.ts");
+const inHold = mutantsIn("node/src/peer/founding-hold.ts");
+
+export const BACKUP_MUTANTS: readonly Mutant[] = [
+  inShipper("B1", "entries are shipped before they are applied", [
+    "= [store.applied, store];",
+    "= [{ index: Math.max(store.applied.index, this.#serving.group.status.durableIndex) }, { revision: 0 }];",
+  ]),
+  inUpload("B1", "a snapshot counts although one of its parts was refused", [
+    '!== "BACKUP_UNAVAILABLE") throw error;',
+    '!== "BACKUP_UNAVAILABLE") return;',
+  ]),
+  inBackup("B4", "only the leader keeps the entries that the backup lacks", [
+    "return Math.min(wanted, limit);",
+    "return this.#host.serving.group.leads ? Math.min(wanted, limit) : wanted;",
+  ]),
+  inUpload("B4", "a snapshot counts before the log up to it is stored", ["await whenLogged();", ""]),
+  mutantsIn("node/src/backup/ship/lane.ts")("B5", "a member gives up on a slow request, and makes another", [
+    "return this.running === null &&",
+    "return (this.running === null || nowMs - this.startedMs > 500) &&",
+  ]),
+  inPrune("B7", "pruning leaves only one snapshot", ["snapshots.slice(0, -1)", "snapshots"]),
+  inReplay("B8", "a replay passes the wanted revision", [
+    "Math.min(BATCH_ENTRIES, revisionMax - store.revision)",
+    "BATCH_ENTRIES",
+  ]),
+  inToPoint("B8", "a restore to a time omits the writes of that millisecond", [
+    "+ originMs > untilMs",
+    "+ originMs >= untilMs",
+  ]),
+  ...noticedBy(
+    testOf("histories"),
+    inShipper("B2", "a log object does not repeat the entry before it", [
+      "this.shipped === this.#baseIndex ? this.shipped + 1 : this.shipped",
+      "this.shipped + 1",
+    ]),
+    inEntries("B2", "a replay does not compare overlapping entries", [
+      "known !== frameChecksum(frame)",
+      "false",
+    ]),
+    inEntries("B2", "a replay goes on across a gap", [
+      "if (object.first > last + 1) return;",
+      "last = Math.max(last, object.first - 1);",
+    ]),
+    inShipper("B3", "a leader continues a backup that is ahead of it", [
+      "if (highestIndex > group.appliedIndex)",
+      "if (false)",
+    ]),
+    inShipper("B3", "a leader does not compare the last object with its log", [
+      "if (at !== null) throw",
+      "if (false) throw",
+    ]),
+    mutantsIn("node/src/backup/ship/view.ts")(
+      "B3",
+      "a log object that ends at the snapshot is not compared",
+      ["index >= view.highestIndex", "index > view.highestIndex"],
+    ),
+    inShipper("B3", "a leader judges the backup without a majority", ["if (!isConfirmed) return false;", ""]),
+    inReplay("B8", "a replay does not check the recorded revision", [
+      "object.revision !== store.revision",
+      "false",
+    ]),
+    inToPoint("B8", "an entry after downtime is dated by the old term's calendar", [
+      "[term, originMs] = [frame.term, 0]",
+      "term = frame.term",
+    ]),
+    inShipper("B8", "a deposed leader dates an object by its own clock", [
+      "Math.max(stampMs, performance.now() + this.#offsetMs)",
+      "group.time.nowMs()",
+    ]),
+  ),
+  ...noticedBy(
+    testOf("outage"),
+    inUpload("B1", "a second snapshot of one index overwrites the parts of the first", [
+      "id: newId()",
+      'id: "00000000"',
+    ]),
+    inCompaction("B4", "the log is kept for the backup without a limit", [
+      "Math.max(compactable(wanted), behindSnapshot)",
+      "compactable(wanted)",
+    ]),
+    inCompaction("B4", "the log is kept for the backup on a full disk", [
+      "hasSpare() ? Math.max(compactable(wanted), behindSnapshot) : wanted",
+      "Math.max(compactable(wanted), this.#beforeTail(policy.logKeepSnapshotBytes))",
+    ]),
+    inBackup("B5", "a founder's hanging request is not counted", [
+      "void this.#snapshotLane.run(() => host.founded);",
+      "",
+    ]),
+    inBackup("B6", "a follower's lag stands still while its listing hangs", ["|| isStuck ?", "?"]),
+    inBackup("B6", "entries without a snapshot before them end the lag", [
+      "this.#backlog.restorable(this.#view?.end?.index ?? 0);",
+      "this.#backlog.restorable(this.#view?.highestIndex ?? 0);",
+    ]),
+  ),
+  ...noticedBy(
+    testOf("pruning"),
+    inBackup("B7", "the leader prunes by its own clock", [
+      "prune(folder, agreedMs,",
+      "prune(folder, Date.now(),",
+    ]),
+    inBackup("B7", "the leader prunes while no majority agrees on the time", [
+      "time.agreedMs()",
+      "time.nowMs()",
+    ]),
+    inPrune("B7", "the snapshot that remains is not read back", [
+      "for await (const part of folder.snapshotFile(kept)) void part;",
+      "",
+    ]),
+    inPrune("B7", "parts are pruned before their manifest", [
+      "await folder.remove(manifests);",
+      "await folder.remove(parts); await folder.remove(manifests);",
+    ]),
+  ),
+  ...noticedBy(
+    testOf("auto-restore"),
+    inFounder("B9", "every restore begins at the same revision", [
+      "revisionAfter(clusters)",
+      "revisionAfter([])",
+    ]),
+    inRestore("B9", "a restore keeps the history", ["markCompacted: true", "markCompacted: false"]),
+    inFounder("B10", "a location that fails counts as empty", [
+      "const clusters = await catalogOf(destination.location);",
+      "const clusters = await catalogOf(destination.location).catch(() => []);",
+    ]),
+    mutantsIn("node/src/peer/check-peer.ts")("B10", "a held node confirms other founders", [
+      "hold.reason !== null && peer.clusterId === null",
+      "false",
+    ]),
+    mutantsIn("node/src/peer/formation.ts")("B10", "a held node that lists only itself forms a cluster", [
+      "this.isJoining || this.hold.reason !== null",
+      "this.isJoining",
+    ]),
+    inHold("B11", "a silent member counts as empty", ["name !== own && !isHeard(name)", "false"]),
+    inHold("B11", "a node restores although it has met a member of a cluster", [
+      "[...this.#emptyMs.values()].includes(null)",
+      "false",
+    ]),
+    inFounder("B11", "a node restores while the old cluster still writes", [
+      "!== fingerprintOf(clusters)",
+      '=== "?"',
+    ]),
+    inRestore("B11", "the store of an unfinished restore is kept", [
+      "rmSync(storeOf(dataDir), { recursive: true });",
+      "",
+    ]),
+    inToPoint("B11", "a restore ends at a gap", [
+      "replay.index >= backup.highestIndex && revision",
+      "revision",
+    ]),
+  ),
+];
