@@ -112,6 +112,7 @@ export function withBackup<T>(
           folder: destination.folder(backup.clusterId),
           point,
           work,
+          unfinished,
         });
       });
     } finally {
@@ -158,6 +159,13 @@ export function isLocation({ cwd }: Context, escaped: string): boolean {
   }
 }
 
+/** Keeps an earlier cluster from being taken for the last moment, because it may have been given up for a reason. */
+export function demandLatest({ backup, unfinished }: OpenBackup): void {
+  if (unfinished === null) return;
+  const advice = `--cluster ${backup.clusterId} takes the one before it`;
+  throw new CliError("BACKUP_GAP", EXIT.negative, `${unfinished}. ${advice}`);
+}
+
 /** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
 export function reachedText({ clusterId, revision, timeMs }: Fetched, point: Point): string {
   const reached = `revision ${revision} of cluster ${clusterId}, as of ${shownMoment(new Date(timeMs))}`;
@@ -186,6 +194,7 @@ export function withSnapshotOf<T>(
     });
   return withScratch(async (path) => {
     const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
+      demandLatest(opened);
       const file = await open(path, "wx", 0o600);
       try {
         const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -135,6 +135,33 @@ describe("the continuous backup", () => {
       highest = await shipped(next);
       await next.close();
     }
+  });
+
+  it("takes an earlier cluster only when told to, if a later one lacks the point", async () => {
+    await cluster.stop("n1");
+    const [old = ""] = readdirSync(place.location);
+    const nowMs = Date.now();
+    /** Leaves only a name in a later cluster's folder, as a listing sees it. */
+    const later = (kind: string): void => {
+      mkdirSync(join(place.location, "f".repeat(32), kind), { recursive: true });
+      const name = `0000000000000099-99-100000000000-${nowMs + 50_000}-1-00000000`;
+      writeFileSync(join(place.location, "f".repeat(32), kind, name), "");
+    };
+    const refusal = async (...point: string[]): Promise<string> =>
+      (await place.run("backup", "fetch", place.location, "shop.snap", ...point)).err;
+    later("log");
+    expect(await refusal())
+      .to.contain(`--cluster ${old}`)
+      .and.contain("BACKUP_GAP");
+    expect(await place.run("backup", "verify", place.location)).to.include({ code: 1 });
+    later("snapshots");
+    const between = ["--at", new Date(nowMs + 1).toISOString()];
+    expect(await refusal(...between))
+      .to.contain(`--cluster ${old}`)
+      .and.contain("BACKUP_GAP");
+    expect(await exported(place.location, ...between, "--cluster", old.slice(0, 8))).to.deep.equal([
+      "orders/3=jam",
+    ]);
   });
 
   it("keeps keys, values and its own key out of the location and the status", async () => {

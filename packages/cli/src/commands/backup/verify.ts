@@ -24,7 +24,10 @@ export async function verify(context: Context, argv: VerifyArguments): Promise<E
       const verdict = await node.verifyBackup(folder, backup, argv.all, work);
       return {
         ...verdict,
-        problems: [...verdict.problems, ...(unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }])],
+        problems: [
+          ...verdict.problems,
+          ...(unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }]),
+        ],
         clusterId: backup.clusterId,
         others: clusters.filter((other) => other !== backup).map((other) => other.clusterId),
       };

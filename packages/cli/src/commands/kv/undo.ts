@@ -177,8 +177,7 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     if (selection.until === undefined && !argv.dryRun) {
       const since = selection.since === undefined ? {} : { since: selection.since };
       const [newest] = (await client.history(keys, { ...since, limit: 1 })).entries;
-      if (newest !== undefined && newest.time !== null && !newest.isTimeApproximate)
-        until = newest.time;
+      if (newest !== undefined && newest.time !== null && !newest.isTimeApproximate) until = newest.time;
     }
     return client.undelete<Uint8Array>(keys, { ...options, ...selection });
   };
