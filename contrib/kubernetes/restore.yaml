@@ -37,7 +37,7 @@ items:
                     job=${POD%-*}
                     cd /var/lib/raftkv
                     rm -rf restoring
-                    raftkv snapshot restore "$RAFTKV_BACKUP_TO" $OPTIONS --control --name "${job#restore-}" --data-dir restoring \
+                    raftkv snapshot restore "${SOURCE:-$RAFTKV_BACKUP_TO}" $OPTIONS --control --name "${job#restore-}" --data-dir restoring \
                       --initial-cluster "raftkv-0=raftkv-0.$DOMAIN:7501,raftkv-1=raftkv-1.$DOMAIN:7501,raftkv-2=raftkv-2.$DOMAIN:7501"
                     if [ -e data ]; then mv data "before-restore-$(date -u +%Y-%m-%dT%H%M%SZ)"; fi
                     mv restoring data
@@ -65,7 +65,10 @@ items:
                   - { name: backup-key, mountPath: /etc/raftkv-backup, readOnly: true }
           volumes:
             - &scratch { name: scratch, emptyDir: {} }
-            - &key { name: backup-key, secret: { secretName: raftkv-backup-key, defaultMode: 288 } } # 0440
+            - &key {
+                name: backup-key,
+                secret: { secretName: raftkv-backup-key, defaultMode: 288, optional: true },
+              } # 0440
             - { name: data, persistentVolumeClaim: { claimName: data-raftkv-0 } }
   - apiVersion: batch/v1
     kind: Job
