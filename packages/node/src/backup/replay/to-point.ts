@@ -1,5 +1,4 @@
 import { decode } from "@raftkv/fsm";
-import type { Frame } from "raft-ts";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import type { Mark, Stored } from "../format/names.js";
@@ -7,6 +6,7 @@ import { markText, reach } from "../format/periods.js";
 import { periodsText } from "./catalog.js";
 import type { ClusterBackup, Point } from "./catalog.js";
 import { entriesAfter } from "./entries.js";
+import type { Batch } from "./entries.js";
 import { Replay } from "./replay.js";
 
 export interface Work {
@@ -80,8 +80,14 @@ async function advance(
   const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
     damage.push(error),
   );
+  let lastIndex = null as number | null;
   for await (const { frames, object } of batches) {
-    const count = object.timeMs <= untilMs ? frames.length : countUntil(untilMs, frames, replay);
+    if (object.timeMs > untilMs) {
+      const ahead = (): AsyncIterable<Batch> =>
+        entriesAfter(folder, backup.logs, { ...replay.store.applied }, () => undefined);
+      lastIndex ??= await lastIndexAt(untilMs, ahead(), replay);
+    }
+    const count = Math.min(frames.length, (lastIndex ?? Infinity) - replay.index);
     // The entries that follow a revision without changing keys belong to it, so the last revision means the very end.
     const isWithin = object.revision === revision;
     if (replay.store.revision === revision && !isWithin) return timeMs;
@@ -102,23 +108,34 @@ async function advance(
 }
 
 /**
- * Counts the next entries that were written by `untilMs`. An entry that was written while the calendar had lapsed is
- * dated by the next agreed time, as its stamp is (B8, F16). If the entries do not include that, it counts as later.
+ * Returns the index of the last entry that was written by `untilMs`. An entry that was written while the calendar had
+ * lapsed is dated by the next agreed time, as its stamp is (B8, F16). That time may be in a later object.
  */
-function countUntil(untilMs: number, frames: readonly Frame[], { machine, store }: Replay): number {
+async function lastIndexAt(
+  untilMs: number,
+  batches: AsyncIterable<Batch>,
+  { machine, store }: Replay,
+): Promise<number> {
   let { logTimeMs } = machine;
-  let { term } = store.applied;
+  let { index, term } = store.applied;
   let originMs = machine.calendar.isCurrent ? machine.calendar.originMs : 0;
-  const logTimes: number[] = [];
-  let count = 0;
-  for (const frame of frames) {
-    if (frame.term !== term) [term, originMs] = [frame.term, 0];
-    const decoded = frame.kind === "command" ? decode(frame.body) : null;
-    logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
-    if (decoded?.command.kind === "calendar") ({ originMs } = decoded.command);
-    logTimes.push(logTimeMs);
-    if (originMs === 0) continue;
-    for (; count < logTimes.length; count += 1) if ((logTimes[count] ?? 0) + originMs > untilMs) return count;
+  /** The log times of the entries after `index`. */
+  const undated: number[] = [];
+  for await (const { frames, object } of batches) {
+    for (const frame of frames) {
+      if (frame.term !== term) [term, originMs] = [frame.term, 0];
+      const decoded = frame.kind === "command" ? decode(frame.body) : null;
+      logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
+      if (decoded?.command.kind === "calendar") ({ originMs } = decoded.command);
+      undated.push(logTimeMs);
+      if (originMs === 0) continue;
+      for (const ms of undated.splice(0)) {
+        if (ms + originMs > untilMs) return index;
+        index += 1;
+      }
+    }
+    // Only the last of the objects that were shipped together shows that no time had been agreed when it was named.
+    if (undated.length > 0 && object.revision !== 0 && object.timeMs > untilMs) break;
   }
-  return count;
+  return index;
 }
