@@ -61,10 +61,13 @@ export class Shipper {
     const isConfirmed = await new Promise<boolean>((resolve) =>
       group.readByMajority({ granted: () => resolve(true), refused: () => resolve(false) }),
     );
-    if (!isConfirmed) return false;
-    // The read has waited for its index to be applied, and only applied entries are compared below.
-    if (highestIndex > group.appliedIndex)
-      throw diverged(`it reaches index ${highestIndex}, but the cluster only ${group.appliedIndex}`);
+    // A follower's read is granted too, even while it lacks entries (R29).
+    if (!isConfirmed || !group.leads || group.term !== this.term) return false;
+    const { commitIndex } = group.status;
+    if (highestIndex > commitIndex)
+      throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
+    // Only applied entries are compared.
+    if (highestIndex > group.appliedIndex) return false;
     if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
     // The log goes on even behind a damaged snapshot, because a replay can start from an older one. Beyond a gap, it
     // continues a snapshot that an earlier leader may still be storing.

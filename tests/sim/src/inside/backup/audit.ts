@@ -9,7 +9,7 @@ const FIRST_SNAPSHOT = /^info: the backup gets a snapshot of index (\d+), becaus
 const TRANSFER = /^\w+: (?!the backup).*snapshot of index (\d+)/;
 const RESTORING = /it is restoring cluster/;
 const FAILURE = /^error: (?:the backup to|taking and pruning).*? fails: (.*)/;
-/** The location's troubles, a rival's pruning, and a store that is replaced or damaged may fail a task. */
+/** The location's troubles and a rival's pruning may fail a task, and so may a member's full or damaged disk. */
 const EXPECTED = /^\/backup cannot|took too long$|was not stored$|is missing$/;
 const CATCH_UP = { limitMs: 60_000, everyMs: 50 };
 
@@ -44,13 +44,16 @@ export class BackupAudit {
     const settings = this.#cluster.settings.get(source);
     if (RESTORING.test(text)) this.#fail(`${source} restores the backup, although the cluster lives (B11)`);
     const failure = FAILURE.exec(text)?.[1] ?? null;
-    if (failure !== null && !EXPECTED.test(failure) && source !== this.#operator.flipped)
+    const { flipped, mayRunOutOfSpace } = this.#operator;
+    const isOfDisk =
+      source === flipped || (mayRunOutOfSpace.has(source) && /ENOSPC|No space left/i.test(text));
+    if (failure !== null && !EXPECTED.test(failure) && !isOfDisk)
       this.#fail(`the backup fails on ${source}: ${failure}`);
     if (settings === undefined || settings.witness === true) return;
     const beginning = FIRST_SNAPSHOT.exec(text) ?? TRANSFER.exec(text);
     if (beginning !== null) this.#beginnings.push(Number(beginning[1]));
     const index = Number(COMPACTED.exec(text)?.[1] ?? -1);
-    if (settings.logKeepSnapshotBytes !== undefined || this.#operator.mayRunOutOfSpace.has(source))
+    if (settings.logKeepSnapshotBytes !== undefined || mayRunOutOfSpace.has(source))
       this.#givenUpIndex = Math.max(this.#givenUpIndex, index);
     else if (index >= this.#storedIndex)
       this.#fail(`${source} compacts up to ${index}, but the backup ends at ${this.#storedIndex} (B4)`);

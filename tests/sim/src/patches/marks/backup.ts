@@ -27,7 +27,7 @@ export const BACKUP_MARKS: readonly Mark[] = [
   {
     name: "a leader lists the backup, and is not confirmed",
     file: SHIPPER,
-    before: "if (!isConfirmed) return false;",
+    before: "if (!isConfirmed ||",
     when: "!isConfirmed",
   },
   {

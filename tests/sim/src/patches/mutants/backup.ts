@@ -43,6 +43,10 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     "+ originMs > untilMs",
     "+ originMs >= untilMs",
   ]),
+  inToPoint("B8", "a restore to a time ends at an election whose agreed time is in the next object", [
+    "&& object.revision !== 0 &&",
+    "&&",
+  ]),
   ...noticedBy(
     testOf("histories"),
     inShipper("B2", "a log object does not repeat the entry before it", [
@@ -58,7 +62,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "last = Math.max(last, object.first - 1);",
     ]),
     inShipper("B3", "a leader continues a backup that is ahead of it", [
-      "if (highestIndex > group.appliedIndex)",
+      "if (highestIndex > commitIndex)",
       "if (false)",
     ]),
     inShipper("B3", "a leader does not compare the last object with its log", [
@@ -70,7 +74,10 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "a log object that ends at the snapshot is not compared",
       ["index >= view.highestIndex", "index > view.highestIndex"],
     ),
-    inShipper("B3", "a leader judges the backup without a majority", ["if (!isConfirmed) return false;", ""]),
+    inShipper("B3", "a leader judges the backup without a majority", [
+      "if (!isConfirmed || !group.leads || group.term !== this.term) return false;",
+      "",
+    ]),
     inReplay("B8", "a replay does not check the recorded revision", [
       "object.revision !== store.revision",
       "false",
