@@ -239,6 +239,14 @@ describe("the continuous backup", () => {
     expect((await check("--backup-to", place.location, "--auto-restore")).err).to.contain(
       "together with --auto",
     );
+    writeFileSync(join(place.cwd, "own.key"), "cd".repeat(32));
+    writeFileSync(
+      join(place.cwd, "n1.yaml"),
+      `backup-to: ${place.location}\nbackup-key-file: ${place.cwd}/own.key\n`,
+    );
+    expect((await check("--config", join(place.cwd, "n1.yaml"))).err).to.match(
+      /RAFTKV_BACKUP_KEY_FILE .* must be unset/,
+    );
     writeFileSync(place.keyFile, "ab".repeat(32));
     expect((await check("--backup-to", place.location)).err).to.contain("BACKUP_KEY");
   });

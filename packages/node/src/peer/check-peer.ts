@@ -18,7 +18,7 @@ export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefu
   if (hold.reason !== null && peer.clusterId === null) return refusal(`${record.name} ${STILL_HELD}`);
   if (lostCluster !== null && peer.clusterId === null)
     return refusal(
-      `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster)}`,
+      `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster, formation)}`,
     );
   if (record.restored !== null && peer.clusterId !== null && !lists(peer, record)) {
     return refusal(
@@ -38,9 +38,9 @@ export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefu
 }
 
 /** Returns the advice for an empty node whose `--cluster-file` exists. */
-export function afterLoss(clusterFile: string): string {
+export function afterLoss(clusterFile: string, { restoreCommand }: Formation): string {
   return (
-    "start the members that have data. If none has any, stop the nodes and run `raftkv snapshot restore FILE --config SETTINGS` for each. " +
+    `start the members that have data. If none has any, stop the nodes and run \`${restoreCommand}\` for each. ` +
     `To begin an empty cluster instead, delete ${clusterFile} and the other nodes' such files, and restart the nodes`
   );
 }

@@ -2,6 +2,7 @@ import { LOG_FORMAT_BASE } from "@raftkv/fsm";
 import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Answered } from "../group/members/view.js";
+import { restoreCommand } from "../settings/backup-location.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { clusterIdOf } from "../data-dir/identity.js";
 import type { MemberRecord, NodeRecord, RestoredFrom } from "../data-dir/identity.js";
@@ -80,6 +81,10 @@ export class Formation extends Roster {
   get lostCluster(): string | null {
     const isEmpty = !this.formed && this.record.restored === null;
     return isEmpty && this.#hadCluster ? (this.#options.clusterFile ?? null) : null;
+  }
+
+  get restoreCommand(): string {
+    return restoreCommand(this.#options.backupTo);
   }
 
   get isJoining(): boolean {

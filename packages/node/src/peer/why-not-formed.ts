@@ -25,13 +25,13 @@ export function whyNotFormed(formation: Formation): string {
     return `members of a cluster call this node (${callers.names.join(", ")}), so it waits until ${next}`;
   }
   if (lostCluster !== null)
-    return `this node has lost its data, and forms no new cluster: ${afterLoss(lostCluster)}`;
+    return `this node has lost its data, and forms no new cluster: ${afterLoss(lostCluster, formation)}`;
   if (!isJoining && missing.length === 0)
     return "the cluster has not formed yet: listening for an existing one";
   if (!isJoining) return `the cluster has not formed yet: waiting for ${missing.join(", ")}`;
   const peer = members.find((member) => member.name === name)?.peer ?? "HOST:PORT";
   const waiting = `this node has not joined yet: waiting to be added with \`raftkv member add ${name} --peer ${peer}\``;
   return record.start === "join"
-    ? `${waiting}. If all members have lost their data, restore a backup with \`raftkv snapshot restore\``
+    ? `${waiting}. If all members have lost their data, restore a backup with \`${formation.restoreCommand}\``
     : `${waiting}. If the cluster that it has met is gone, restart this node`;
 }

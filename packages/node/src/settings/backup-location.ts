@@ -77,3 +77,12 @@ function urlOf({ bucket, endpoint, prefix, region, usesRole }: S3Address): strin
   const query = PARAMETERS.flatMap((name, at) => (values[at] === null ? [] : `${name}=${values[at]}`));
   return `s3://${bucket}${prefix === "" ? "" : "/"}${prefix}${query.length === 0 ? "" : "?"}${query.join("&")}`;
 }
+
+/** Returns the command that restores a node, from its location if it has one. A shell would split a URL at `&`. */
+export function restoreCommand(location: string | undefined): string {
+  const word =
+    location === undefined || /^[\w/.:-]+$/.test(location)
+      ? location
+      : `'${location.replaceAll("'", "'\\''")}'`;
+  return `raftkv snapshot restore ${word ?? "FILE"} --config SETTINGS`;
+}

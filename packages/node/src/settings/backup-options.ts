@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { KEY_FILE_ALLOWED, keyFileOf, readBackupKeys } from "./backup-keys.js";
 import { locationOf } from "./backup-location.js";
 import { ConfigurationError, flagOf } from "./settings.js";
@@ -40,7 +41,16 @@ export function readBackupOptions(
     );
   if (keyFile === null) throw new ConfigurationError(flagOf("backupKeyFile"), null, KEY_FILE_ALLOWED);
   const backupKeyFile = keyFileOf(keyFile, around);
-  readBackupKeys(backupKeyFile, keyFile.setting);
+  const [key] = readBackupKeys(backupKeyFile, keyFile.setting);
+  // A variable that was set for the commands must not make a node encrypt with a key that nobody has kept.
+  const overridden = keyFile.setting.startsWith("RAFTKV_") ? settings.inFile("backupKeyFile") : null;
+  const ownFile = overridden === null ? null : keyFileOf(overridden, around);
+  if (ownFile !== null && existsSync(ownFile) && !readBackupKeys(ownFile)[0].equals(key))
+    throw new ConfigurationError(
+      keyFile.setting,
+      backupKeyFile,
+      `unset, or a file with the key of the settings' ${ownFile}`,
+    );
   if (autoRestore && auto !== true) throw refusal("given together with --auto");
   if (autoRestore && clusterId !== undefined)
     throw refusal("given without --cluster-id, because a restored cluster has a new id");

@@ -83,6 +83,11 @@ export class Settings {
     return this.#file?.given(option) ?? null;
   }
 
+  /** Returns what the settings file says, even if a flag or a variable overrides it. */
+  inFile(option: RawTextName): Given | null {
+    return this.#file?.given(option) ?? null;
+  }
+
   /** Returns the name under which the user gave the setting, for error messages. */
   nameOf(option: RawTextName | RawFlagName): string {
     return this.given(option)?.setting ?? flagOf(option);

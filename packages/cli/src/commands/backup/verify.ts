@@ -2,7 +2,7 @@ import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
-import { withBackup } from "../../input/backup-source.js";
+import { withBackup, withCatalog } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { shownMoment } from "../../input/moment.js";
 import { counted } from "../../input/numbers.js";
@@ -15,27 +15,30 @@ interface VerifyArguments extends BackupArguments {
   readonly json: boolean;
 }
 
+/** With `--all`, the clusters from before a restore are verified too, since their moments can still be restored. */
 export async function verify(context: Context, argv: VerifyArguments): Promise<ExitCode> {
-  const { clusterId, compared, entries, last, others, problems, snapshots } = await withBackup(
+  const every = (): Promise<(string | undefined)[]> =>
+    withCatalog(context, argv.location, async ({ cluster, clusters }) =>
+      cluster !== null || clusters.length < 2 ? [undefined] : clusters.map(({ clusterId }) => clusterId),
+    );
+  let exitCode: ExitCode = EXIT.done;
+  for (const cluster of argv.all && argv.cluster === undefined ? await every() : [argv.cluster])
+    if ((await verifyOne(context, { ...argv, cluster })) !== EXIT.done) exitCode = EXIT.negative;
+  return exitCode;
+}
+
+async function verifyOne(context: Context, argv: VerifyArguments): Promise<ExitCode> {
+  const { clusterId, compared, entries, last, problems, snapshots } = await withBackup(
     context,
     argv,
     { doing: "verifying", point: null },
-    async ({ backup, clusters, folder, node, unfinished, work }) => {
+    async ({ backup, folder, node, unfinished, work }) => {
       const verdict = await node.verifyBackup(folder, backup, argv.all, work);
-      return {
-        ...verdict,
-        problems: [
-          ...verdict.problems,
-          ...(unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }]),
-        ],
-        clusterId: backup.clusterId,
-        others: clusters.filter((other) => other !== backup).map((other) => other.clusterId),
-      };
+      const passedOver = unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }];
+      return { ...verdict, problems: [...verdict.problems, ...passedOver], clusterId: backup.clusterId };
     },
   );
   const exitCode = problems.length === 0 ? EXIT.done : EXIT.negative;
-  if (argv.all && argv.cluster === undefined && others.length > 0)
-    context.err.write(`note: --cluster verifies the other clusters that are there: ${others.join(", ")}\n`);
   if (argv.json) {
     const found = problems.map(({ code, message }) => ({ code, message }));
     sayJson(context, {
@@ -49,6 +52,10 @@ export async function verify(context: Context, argv: VerifyArguments): Promise<E
     return exitCode;
   }
   for (const { code, message } of problems) context.err.write(`error: ${visible(message)} (${code})\n`);
+  if (problems.some(({ code }) => code === "BACKUP_DAMAGED"))
+    context.err.write(
+      "note: to let a running cluster mend its backup, delete each damaged object, or for a part its snapshot's object in snapshots/. Then run `raftkv leader transfer`, or restart a single node\n",
+    );
   const outcome = problems.length === 0 ? "is intact" : `has ${counted(problems.length, "problem")}`;
   say(
     context,
