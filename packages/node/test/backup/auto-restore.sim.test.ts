@@ -101,6 +101,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         await until("a member leads", () => cluster.leader(), SLOWLY);
         cluster.world.onLine = () => undefined;
         await pause(100);
+        expect(linesLike(cluster, /loses power/), "power losses").to.be.above(0);
         await expectRestored(cluster, "value", seen);
       }));
   }
