@@ -176,6 +176,36 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       expect(linesLike(cluster, /restored cluster/)).to.equal(0);
       expect(linesLike(cluster, /BACKUP_GAP/)).to.be.above(0);
     }));
+
+  for (const [kind, settings] of Object.entries({ without: RESTORING, with: WITH_FILE }))
+    it(`does not go back to the cluster before the last, ${kind} cluster files`, () =>
+      simulate({ settings }, async (cluster) => {
+        const { bucket } = cluster.backup;
+        const seen = await writeAndLoseAll(cluster, "first");
+        launchAll(cluster);
+        await expectRestored(cluster, "first", seen);
+        const { clusterId } = await cluster.leader();
+        await writeAndLoseAll(cluster, "second");
+        for (const name of bucket.names(`${clusterId}/snapshots/`)) bucket.objects.delete(name);
+        launchAll(cluster);
+        await pause(AMPLE_MS);
+        expect(await probe(cluster, "n1", "/ready")).to.contain(
+          `no complete snapshot of cluster ${clusterId}`,
+        );
+      }));
+
+  it("starts over if an object arrives during the replay", () =>
+    simulate({ nodes: 1, settings: RESTORING }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      const seen = await writeAndLoseAll(cluster, "value");
+      const late = bucket.names("/log/").at(-1) ?? "";
+      const bytes = bucket.objects.get(late) ?? Buffer.alloc(0);
+      bucket.objects.delete(late);
+      cluster.world.onLine = ({ text }) => void (BEGINS.test(text) && bucket.objects.set(late, bytes));
+      launchAll(cluster);
+      await expectRestored(cluster, "value", seen);
+      expect(linesLike(cluster, BEGINS)).to.equal(2);
+    }));
 });
 
 describe("empty founders with --backup-to (B10)", () => {

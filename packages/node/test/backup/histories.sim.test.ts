@@ -50,6 +50,11 @@ describe("machines that were rolled back (B3)", () => {
         await rollBack();
         const names = bucket.names();
         await leaderReports(cluster, "BACKUP_DIVERGED");
+        await write(cluster, "second", 1);
+        await pause(1_000);
+        expect((await cluster.leader()).backup)
+          .to.include({ revision: null })
+          .and.not.include({ lagMs: 0 });
         await write(cluster, "second", 60);
         await pause(3_000);
         const { backup } = await cluster.leader();
@@ -85,7 +90,57 @@ describe("a leader whose listing is slow (B3)", () => {
     }));
 });
 
+describe("a cluster that continues no other one (B3)", () => {
+  it("begins no backup beside a stranger's", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster, { clusterId }) => {
+      const { bucket } = cluster.backup;
+      await backedUp(cluster);
+      for (const name of cluster.names) cluster.kill(name);
+      await until("the last requests have arrived", () => bucket.changesUnderWay === 0);
+      const moved = [...bucket.objects];
+      bucket.objects.clear();
+      for (const [name, bytes] of moved)
+        bucket.objects.set(name.replace(clusterId ?? "", "0".repeat(32)), bytes);
+      await cluster.start();
+      await write(cluster, "value", 3);
+      await leaderReports(cluster, "BACKUP_EXISTS");
+      expect(bucket.names(clusterId ?? "")).to.deep.equal([]);
+    }));
+});
+
+describe("a location that was emptied (B6)", () => {
+  it("is reported although the backup has begun anew", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      await backedUp(cluster);
+      await until("the leader knows it", async () => (await cluster.leader()).backup?.revision ?? null);
+      cluster.backup.bucket.objects.clear();
+      await write(cluster, "value", 3);
+      await backedUp(cluster);
+      await leaderReports(cluster, "BACKUP_MISSING");
+      await expectSound(cluster);
+    }));
+});
+
 describe("log objects (B2)", () => {
+  it("bridge a damaged last one, even if no snapshot can be stored", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await backedUp(cluster);
+      await write(cluster, "first", 10);
+      await backedUp(cluster);
+      for (const name of cluster.names) cluster.kill(name);
+      await until("the last requests have arrived", () => bucket.changesUnderWay === 0);
+      bucket.objects.set(bucket.names("/log/").at(-1) ?? "", Buffer.alloc(0));
+      bucket.impair({
+        kind: "fails",
+        hits: ({ kind, names }) => kind === "put" && names.join().includes("/parts/"),
+      });
+      await cluster.start();
+      await write(cluster, "second", 1);
+      await backedUp(cluster);
+      expect(await restoredValue(cluster, null, "history")).to.equal("second");
+    }));
+
   it("each begin with the last entry of the one before", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       await writeFor(cluster, await cluster.connect(), 2_000, 150);

@@ -126,7 +126,7 @@ describe("a cluster whose backup's location is out", () => {
       await writeFor(cluster, client, 5_000);
       for (const end of ends) end();
       await backedUp(cluster);
-      await leaderReports(cluster, null);
+      await leaderReports(cluster, "BACKUP_MISSING");
     }));
 
   it("changes no object when it takes a snapshot of the same index again (B1)", () =>

@@ -1,7 +1,7 @@
 import type { BackupKeys } from "../../settings/backup-keys.js";
 import { BackupError } from "../errors.js";
 import type { Location } from "../location/location.js";
-import { parseName, partName, sortable } from "./names.js";
+import { CLUSTER_FOLDER, parseName, partName, sortable } from "./names.js";
 import type { Kind, Stored } from "./names.js";
 import { seal, unseal } from "./seal.js";
 
@@ -40,6 +40,16 @@ export class Folder {
 
   list(kind: Kind, fromIndex = 0): Promise<Stored[]> {
     return listStored(this.#location, this.clusterId, kind, fromIndex);
+  }
+
+  /** Lists the other clusters that have a snapshot in the location. */
+  async neighbours(): Promise<string[]> {
+    const others: string[] = [];
+    for (const name of await this.#location.list("")) {
+      if (name === this.clusterId || !CLUSTER_FOLDER.test(name)) continue;
+      if ((await listStored(this.#location, name, "snapshots")).length > 0) others.push(name);
+    }
+    return others;
   }
 
   async parts(): Promise<string[]> {

@@ -14,10 +14,11 @@ export function inReplayOrder(logs: readonly Stored[], index: number): Stored[] 
 
 /** Returns how far the log objects continue from a mark without a gap. */
 export function reach(from: Mark, logs: readonly Stored[]): Mark {
-  let to = from;
+  let to: Mark = { index: from.index, revision: from.revision, timeMs: from.timeMs };
   for (const { first, index, revision, timeMs } of inReplayOrder(logs, from.index)) {
     if (first > to.index + 1) break;
-    if (index > to.index) to = { index, revision: Math.max(revision, to.revision), timeMs };
+    // An object without a revision does not reach its own time either, because its shipment may have broken off.
+    if (index > to.index) to = revision < to.revision ? { ...to, index } : { index, revision, timeMs };
   }
   return to;
 }

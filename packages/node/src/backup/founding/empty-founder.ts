@@ -4,6 +4,7 @@ import { readClusterFile } from "../../data-dir/cluster-file.js";
 import { isWitness } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
 import type { Logger } from "../../log-lines/logger.js";
+import { restoreCommand } from "../../settings/backup-location.js";
 import type { NodeOptions } from "../../settings/options.js";
 import type { Destination } from "../destination.js";
 import { BackupError } from "../errors.js";
@@ -13,9 +14,11 @@ import type { ClusterBackup } from "../replay/catalog.js";
 import { replayTo } from "../replay/to-point.js";
 import { discardUnfinished, moveIn, stage, stagingOf } from "./restore-in-place.js";
 
-/** A cluster that takes writes ships several times within this many periods, or within this time at most (B11). */
-const QUIET_PERIODS = 6;
-const QUIET_MS_MAX = 30_000;
+/** Even a cluster that only renews leases ships within this many periods, or within this time at most (B11). */
+const QUIET_PERIODS = 15;
+const QUIET_MS_MAX = 75_000;
+/** A restore may read the whole backup before it fails, so the pauses between attempts double up to this. */
+const PAUSE_MS_MAX = 3_600_000;
 const POLL_MS = 250;
 /** The members of a living cluster call an empty node within this time, and then its wait needs no explanation. */
 const UNREMARKED_MS = 3_000;
@@ -53,6 +56,7 @@ export class EmptyFounder {
   readonly #startMs = performance.now();
   #said: string | null = null;
   #isClosed = false;
+  #failedRestores = 0;
   /** Is not null while a replay has stores open. It never rejects. */
   #restoring: Promise<unknown> | null = null;
 
@@ -82,7 +86,7 @@ export class EmptyFounder {
     const { formation, options } = this.#host;
     for (let found = await first; !this.#isOver; found = await this.#attempt()) {
       if (found !== null) await this.#comeBack(found).catch((error: unknown) => this.#failed(error));
-      await this.#wait(options.backupEveryMs);
+      await this.#wait(Math.min(options.backupEveryMs * 2 ** this.#failedRestores, PAUSE_MS_MAX));
       while (!this.#isOver && formation.hold.seesCluster) await this.#wait(POLL_MS);
       if (this.#isOver) return;
     }
@@ -100,7 +104,7 @@ export class EmptyFounder {
       else
         throw new BackupError(
           "BACKUP_EXISTS",
-          `${url} holds a backup. To come back from it, stop the nodes and run \`raftkv snapshot restore ${url} --config SETTINGS\` ` +
+          `${url} holds a backup. To come back from it, stop the nodes and run \`${restoreCommand(url)}\` ` +
             "for each, or start them with --auto-restore. To begin an empty cluster, give another --backup-to",
         );
     } catch (error) {
@@ -121,13 +125,14 @@ export class EmptyFounder {
       const names = unlisted.map(({ name }) => name).join(", ");
       return this.#say(`its cluster also had ${names}: list all members in --initial-cluster to restore it`);
     }
-    const isKnown = clusters.some(
-      ({ clusterId, periods }) => clusterId === known?.clusterId && periods.length > 0,
-    );
-    const backup = choose(location.url, clusters, {
-      cluster: isKnown ? (known?.clusterId ?? null) : null,
-      point: null,
-    });
+    // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
+    const last = known?.clusterId ?? clusters.at(-1)?.clusterId;
+    if (!clusters.some(({ clusterId, periods }) => clusterId === last && periods.length > 0))
+      throw new BackupError(
+        "BACKUP_GAP",
+        `${location.url} has no complete snapshot of cluster ${last}: see \`raftkv backup list\`, and restore by hand`,
+      );
+    const backup = choose(location.url, clusters, { cluster: known?.clusterId ?? null, point: null });
     const quietMs = Math.min(QUIET_PERIODS * options.backupEveryMs, QUIET_MS_MAX);
     this.#say(
       `it restores ${location.url} once nothing has been written there for ${quietMs / 1000} s`,
@@ -143,10 +148,11 @@ export class EmptyFounder {
       unheard = formation.hold.unheard(formation.record);
     }
     if (this.#isOver || formation.hold.seesCluster) return;
-    if (fingerprintOf(await catalogOf(location)) !== fingerprintOf(clusters))
-      return this.#say(`a cluster still writes to ${location.url}, so it is not restored`);
-    const restoring = this.#restore(backup, revisionAfter(clusters));
-    this.#restoring = restoring.catch(() => undefined);
+    await this.#demandUnchanged(clusters);
+    const restoring = this.#restore(backup, clusters);
+    this.#restoring = restoring.catch((error: NodeJS.ErrnoException) => {
+      if (!(error instanceof Overtaken) && error.code !== "BACKUP_UNAVAILABLE") this.#failedRestores += 1;
+    });
     if (backup !== clusters.at(-1))
       this.#host.logger.warn(
         `cluster ${clusters.at(-1)?.clusterId} wrote to the backup later than the one that is restored`,
@@ -154,10 +160,17 @@ export class EmptyFounder {
     await restoring;
   }
 
-  async #restore(backup: ClusterBackup, revision: number): Promise<void> {
+  async #demandUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
+    const { location } = this.#host.destination;
+    if (fingerprintOf(await catalogOf(location)) === fingerprintOf(clusters)) return;
+    this.#say(`a cluster still writes to ${location.url}, so it is not restored`);
+    throw new Overtaken();
+  }
+
+  async #restore(backup: ClusterBackup, clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, logger, options } = this.#host;
     const { dataDir } = options;
-    const { clusterId } = backup;
+    const [{ clusterId }, revision] = [backup, revisionAfter(clusters)];
     const goOn = (): void => {
       if (this.#isOver || formation.hold.seesCluster) throw new Overtaken();
     };
@@ -181,6 +194,8 @@ export class EmptyFounder {
       } finally {
         await replay.close();
       }
+      // A replay can take an hour, in which the old cluster may have come back.
+      await this.#demandUnchanged(clusters);
       goOn();
       if (!isWitness(formation.record)) moveIn(dataDir);
       formation.release(restored);

@@ -82,6 +82,14 @@ export class Replay {
     return this.store.applied.index;
   }
 
+  /** Returns the time that `object` has brought the store to. Only the last object of a shipment reaches its own time. */
+  timeAfter({ revision, timeMs }: Stored): number {
+    const { calendar, logTimeMs } = this.machine;
+    return revision !== 0 || calendar.originMs === 0
+      ? timeMs
+      : Math.min(timeMs, calendar.originMs + logTimeMs);
+  }
+
   /** Returns how long a key with this lease number had left to live, or null if it has no time of its own (F9). */
   remainingMs(lease: number): number | null {
     const dueMs = dueTimeOf(lease);

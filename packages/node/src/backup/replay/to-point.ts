@@ -94,7 +94,7 @@ async function advance(
     await replay.apply(object, frames.slice(0, count), isWithin ? Infinity : revision);
     onBytes(object.bytes);
     if (count < frames.length) return untilMs;
-    if (count > 0) timeMs = Math.min(object.timeMs, untilMs);
+    if (count > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
     if (replay.store.revision === revision && !isWithin) return timeMs;
     if (replay.store.revision > revision) break;
   }

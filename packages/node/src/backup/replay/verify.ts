@@ -53,7 +53,7 @@ export async function verify(
       entries += wanted.length;
       if (unread.delete(object)) onBytes(object.bytes);
       if (wanted.length > 0)
-        last = { index: from.index, revision: from.store.revision, timeMs: object.timeMs };
+        last = { index: from.index, revision: from.store.revision, timeMs: from.timeAfter(object) };
       if (object.first >= index) break;
     }
     if (from.index < index && problems.size === known)

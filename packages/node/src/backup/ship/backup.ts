@@ -21,6 +21,11 @@ const SLOW_MS_MAX = 60_000;
 const RARE_PERIODS = 60;
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
+/** The leader soon takes another snapshot, so this is reported for a rare period, or nobody would learn of it. */
+const LOSS = {
+  code: "BACKUP_MISSING",
+  message: "the backup's snapshots have vanished. It begins anew, and the earlier moments are lost",
+};
 
 export interface BackupStatus {
   readonly location: string;
@@ -60,6 +65,10 @@ export class Backup {
   readonly #last = { look: -Infinity, wholeLook: -Infinity, ship: -Infinity, prune: -Infinity };
   /** The end of the last attempt at a snapshot. A listing from before that time is outdated. */
   #snapshotEndedMs = -Infinity;
+  /** The last term in which this member listed the backup as its leader. */
+  #listedTerm = 0;
+  /** When this member found that the snapshots had vanished. */
+  #lostMs = -Infinity;
   #isHoldingLog = false;
   #isStopping = false;
 
@@ -79,12 +88,13 @@ export class Backup {
     const nowMs = performance.now();
     const isStuck = running !== null && nowMs - startedMs > this.#slowMs;
     const knownMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
+    const loss = nowMs - this.#lostMs < RARE_PERIODS * this.#slowMs ? LOSS : null;
     return {
       location: options.backupTo ?? "",
       lagMs: Math.max(0, Math.round(knownMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null),
+      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null) ?? loss,
     };
   }
 
@@ -117,7 +127,7 @@ export class Backup {
     if (!isClean || this.#shipper === null) return;
     const last = async (): Promise<void> => {
       while (this.#logLane.running !== null) await this.#logLane.running;
-      await this.#logLane.run(() => this.#resign());
+      if (this.#shipper !== null) await this.#logLane.run(() => this.#resign());
       await this.#snapshotLane.running;
     };
     await new Promise<void>((resolve) => {
@@ -162,10 +172,23 @@ export class Backup {
     const { folder, serving } = this.#host;
     const startMs = performance.now();
     const shipper = this.#shipper ?? new Shipper(folder, serving);
+    if (shipper.term !== this.#listedTerm) this.#last.wholeLook = -Infinity;
+    this.#listedTerm = shipper.term;
     const view = await this.#look();
-    // A failure ends the shipping and the snapshots, until a later listing is adopted.
-    this.#shipper = null;
-    if (!(await shipper.adopt(view).catch(this.#orStop))) return false;
+    let isAdopted: boolean;
+    try {
+      isAdopted = await shipper.adopt(view).catch(this.#orStop);
+    } catch (error) {
+      // A failure ends the shipping and the snapshots, until a later listing is adopted.
+      this.#shipper = null;
+      // What this member listed as a follower is another history, which restores none of its changes (B6).
+      if ((error as BackupError).code === "BACKUP_DIVERGED" && this.#view !== null) {
+        this.#view = null;
+        this.#backlog.setBack();
+      }
+      throw error;
+    }
+    if (!isAdopted) return false;
     this.#shipper = shipper;
     this.#take(view, startMs);
     return true;
@@ -181,6 +204,10 @@ export class Backup {
 
   #take(view: View, startMs: number): void {
     if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) this.#backlog.setBack();
+    if ((this.#view?.snapshot ?? null) !== null && !view.hasSnapshots) {
+      this.#lostMs = startMs;
+      this.#host.logger.error({ code: LOSS.code }, LOSS.message);
+    }
     this.#view = view;
     this.#last.look = startMs;
   }

@@ -58,6 +58,7 @@ export class Shipper {
    */
   async adopt({ end, highestIndex, lastLog }: View): Promise<boolean> {
     const { group } = this.#serving;
+    if (highestIndex === 0) await this.#demandOwnLocation();
     const isConfirmed = await new Promise<boolean>((resolve) =>
       group.readByMajority({ granted: () => resolve(true), refused: () => resolve(false) }),
     );
@@ -73,7 +74,21 @@ export class Shipper {
     // continues a snapshot that an earlier leader may still be storing.
     const from = [end?.index ?? 0, highestIndex].find((index) => index > 0 && index >= this.#baseIndex);
     this.shipped = from ?? this.shipped;
+    // An overlapping object bridges a damaged one (B2), which a later leader would not read again.
+    const isBridged = lastLog?.index === this.#damagedIndex && lastLog.first >= this.#baseIndex;
+    if (isBridged) this.shipped = Math.min(lastLog.first, this.shipped ?? Infinity);
     return true;
+  }
+
+  /** A restore takes the cluster that wrote last, so only a cluster that continues another may join it there (B3, F12). */
+  async #demandOwnLocation(): Promise<void> {
+    if ((readableData(this.#serving)?.machine.settings.leaseBase ?? 0) !== 0) return;
+    const [other] = await this.#folder.neighbours();
+    if (other === undefined) return;
+    throw new BackupError(
+      "BACKUP_EXISTS",
+      `the location holds the backup of cluster ${other}: give this cluster a --backup-to of its own`,
+    );
   }
 
   async #compare({ index, name }: Stored): Promise<void> {

@@ -7,6 +7,7 @@ import { reach } from "../format/periods.js";
 export interface View {
   /** Null if there is no snapshot, or if the newest one's manifest is damaged. */
   readonly snapshot: (Stored & { readonly version: string }) | null;
+  readonly hasSnapshots: boolean;
   /** The last point that can be restored from that snapshot. */
   readonly end: Mark | null;
   /** The size of the log objects since that snapshot. */
@@ -31,7 +32,14 @@ export async function look(folder: Folder, known: View | null): Promise<View> {
   const snapshot =
     newest === null || manifest === undefined ? null : { ...newest, version: manifest.version };
   const highestIndex = newest?.index ?? 0;
-  const begun = { snapshot, end: snapshot, logBytes: 0, lastLog: null, highestIndex };
+  const begun = {
+    snapshot,
+    hasSnapshots: newest !== null,
+    end: snapshot,
+    logBytes: 0,
+    lastLog: null,
+    highestIndex,
+  };
   return withLogs(begun, await folder.list("log", highestIndex));
 }
 
@@ -41,6 +49,7 @@ export function withLogs(view: View, logs: readonly Stored[]): View {
   const lastLog = logs.findLast(({ index }) => index >= view.highestIndex) ?? view.lastLog;
   return {
     snapshot: view.snapshot,
+    hasSnapshots: view.hasSnapshots,
     end: view.end && reach(view.end, logs),
     logBytes: added.reduce((sum, { bytes }) => sum + bytes, view.logBytes),
     lastLog,
