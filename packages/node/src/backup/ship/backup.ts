@@ -8,6 +8,7 @@ import type { Folder } from "../format/folder.js";
 import { Backlog } from "./backlog.js";
 import { Lane } from "./lane.js";
 import type { BackupFailure } from "./lane.js";
+import { fillsObject } from "./log-objects.js";
 import { prune } from "./prune.js";
 import { Shipper } from "./shipper.js";
 import { upload } from "./upload.js";
@@ -159,7 +160,9 @@ export class Backup {
       nowMs - this.#last.look >= this.#slowMs;
     const shipped = this.#shipper?.shipped ?? Infinity;
     const periodMs = this.#backlog.lastIndex > shipped ? options.backupEveryMs : this.#slowMs;
-    const mustShip = serving.group.appliedIndex > shipped && nowMs - this.#last.ship >= periodMs;
+    const mustShip =
+      serving.group.appliedIndex > shipped &&
+      (nowMs - this.#last.ship >= periodMs || fillsObject(serving.log, shipped));
     if (!mustLook && !mustShip) return;
     void this.#logLane.run(async () => {
       if (mustLook && !(await this.#confirm())) return;

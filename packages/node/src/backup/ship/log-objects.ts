@@ -13,6 +13,11 @@ export interface Entries {
   readonly last: number;
 }
 
+/** Whether the entries after `index` nearly fill an object. They are cheaper to ship now, while the log caches them. */
+export function fillsObject(log: LogWriter, index: number): boolean {
+  return log.tailStart(FIRST_GROUP, 0.75 * OBJECT_BYTES) > index + 1;
+}
+
 /** Reads one object's worth of the entries from `first` to `last`, and two at least. Returns null if they are gone. */
 export async function readEntries(log: LogWriter, first: number, last: number): Promise<Entries | null> {
   const pieces: Buffer[] = [];
