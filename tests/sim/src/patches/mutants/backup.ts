@@ -159,8 +159,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "false",
     ]),
     inFounder("B11", "a node restores while the old cluster still writes", [
-      "!== fingerprintOf(clusters)",
-      '=== "?"',
+      "=== fingerprintOf(clusters)",
+      '!== "?"',
     ]),
     inRestore("B11", "the store of an unfinished restore is kept", [
       "rmSync(storeOf(dataDir), { recursive: true });",
