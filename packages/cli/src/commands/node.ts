@@ -44,7 +44,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   ],
   "TLS for clients:": ["certFile", "keyFile", "clientCertAuth", "trustedCaFile"],
   "TLS between members:": ["peerCertFile", "peerKeyFile", "peerTrustedCaFile"],
-  "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes", "maxFrameBytes", "maxConnections"],
+  "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes"],
   "Timing:": ["heartbeatMs", "electionTimeoutMs"],
   "Storage:": ["fsmSyncMode", "historyKeepMs", "storeCacheBytes"],
   "Backup:": ["backupTo", "backupKeyFile"],

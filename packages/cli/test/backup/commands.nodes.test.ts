@@ -235,7 +235,7 @@ describe("the continuous backup", () => {
     expect(place.objects()).to.deep.equal(objects);
     expect((await check("--backup-to", "elsewhere")).err).to.contain("BACKUP_MISSING");
     expect((await check("--backup-to", "n1/backups")).err).to.contain("outside the data directory");
-    expect((await check("--backup-keep-ms", "30d")).err).to.contain("--backup-to is missing");
+    expect((await check("--backup-key-file", place.keyFile)).err).to.contain("--backup-to is missing");
     expect((await check("--backup-to", place.location, "--auto-restore")).err).to.contain(
       "together with --auto",
     );

@@ -33,7 +33,7 @@ const NODE_TLS = {
 };
 /** These commands and groups work on files or on local processes, and take no address. */
 const LOCAL =
-  /^(cluster|node|setup|wal|snapshot (inspect|restore)|auth reset-root|admin force-new-cluster)\b/;
+  /^(cluster|node|setup|wal|backup|snapshot (inspect|restore)|auth reset-root|admin force-new-cluster)\b/;
 
 /** Listens on a port of its own, and hands each connection to `serve`. */
 async function listener(serve: (socket: Socket) => void): Promise<number> {

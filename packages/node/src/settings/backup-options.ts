@@ -25,11 +25,8 @@ export function readBackupOptions(
   if (location === null) {
     if (autoRestore) throw refusal("given together with --backup-to");
     // The backup commands read RAFTKV_BACKUP_KEY_FILE too, so only a flag or a settings file shows a forgotten location.
-    const stray = (["backupKeyFile", "backupEveryMs", "backupKeepMs"] as const)
-      .flatMap((option) => settings.given(option) ?? [])
-      .find(({ setting }) => !setting.startsWith("RAFTKV_"));
-    if (stray === undefined) return {};
-    throw new ConfigurationError(flagOf("backupTo"), null, `without it, ${stray.setting} backs nothing up`);
+    if (keyFile === null || keyFile.setting.startsWith("RAFTKV_")) return {};
+    throw new ConfigurationError(flagOf("backupTo"), null, `without it, ${keyFile.setting} backs nothing up`);
   }
   const around = { env: settings.environment };
   const backupTo = locationOf(location, around);

@@ -8,6 +8,7 @@ export function idleSource(): MetricsSource {
     node: "n1",
     fsmSyncMode: "nosync",
     tickMs: 10,
+    backup: { member: null },
     serving: () => null,
     traffic: new ClientTraffic(),
     timings: new Timings(),

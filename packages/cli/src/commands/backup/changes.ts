@@ -4,7 +4,7 @@ import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { spanOf } from "../../export/chunks.js";
-import { withBackup } from "../../input/backup-source.js";
+import { demandLatest, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { keyRangeOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
@@ -29,40 +29,37 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
   const since = argv.since === undefined ? null : parsePastMoment("--since", argv.since);
   const query = { range, sinceMs: since?.getTime() ?? 0, isDeleted: argv.deleted };
   let count = 0;
-  await withBackup(
-    context,
-    argv,
-    { doing: "replaying", point: null },
-    async ({ backup, clusters, folder, node, work }) => {
-      const fromMs = Math.max(query.sinceMs, backup.periods[0]?.from.timeMs ?? 0);
-      context.err.write(`cluster ${backup.clusterId}, since ${shownMoment(new Date(fromMs))}\n`);
-      const earlier = clusters.filter(
-        (other) => other !== backup && other.toMs > query.sinceMs && other.fromMs < fromMs,
-      );
-      for (const { clusterId } of earlier)
-        context.err.write(`note: --cluster ${clusterId} has earlier changes\n`);
-      // A progress bar would be drawn over the lines on a terminal.
-      const onProgress: typeof work.onProgress = (...done) => {
-        if (count === 0 || context.out.isTTY !== true) work.onProgress(...done);
-      };
-      for await (const { timeMs, ...summary } of node.changesIn(folder, backup, query, {
-        ...work,
-        onProgress,
-      })) {
-        const { author, isTimeApproximate, keys, revision } = summary;
-        const time = timeMs === null ? null : new Date(timeMs);
-        const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`;
-        const line = argv.json
-          ? JSON.stringify({ ...summary, time, keys: keys.map((one) => bytesFields("key", one)) })
-          : visible(
-              [revision, when, authorText(author) ?? "-", changeText(summary, argv.keyEncoding)].join("  "),
-            );
-        const clear = count === 0 && context.out.isTTY === true ? "\r\u001b[K" : "";
-        await sayChunk(context, `${clear}${line}\n`);
-        count += 1;
-      }
-    },
-  );
+  await withBackup(context, argv, { doing: "replaying", point: null }, async (opened) => {
+    const { backup, clusters, folder, node, work } = opened;
+    demandLatest(opened);
+    const fromMs = Math.max(query.sinceMs, backup.periods[0]?.from.timeMs ?? 0);
+    context.err.write(`cluster ${backup.clusterId}, since ${shownMoment(new Date(fromMs))}\n`);
+    const earlier = clusters.filter(
+      (other) => other !== backup && other.toMs > query.sinceMs && other.fromMs < fromMs,
+    );
+    for (const { clusterId } of earlier)
+      context.err.write(`note: --cluster ${clusterId} has earlier changes\n`);
+    // A progress bar would be drawn over the lines on a terminal.
+    const onProgress: typeof work.onProgress = (...done) => {
+      if (count === 0 || context.out.isTTY !== true) work.onProgress(...done);
+    };
+    for await (const { timeMs, ...summary } of node.changesIn(folder, backup, query, {
+      ...work,
+      onProgress,
+    })) {
+      const { author, isTimeApproximate, keys, revision } = summary;
+      const time = timeMs === null ? null : new Date(timeMs);
+      const when = time === null ? "-" : `${isTimeApproximate ? "about " : ""}${shownMoment(time)}`;
+      const line = argv.json
+        ? JSON.stringify({ ...summary, time, keys: keys.map((one) => bytesFields("key", one)) })
+        : visible(
+            [revision, when, authorText(author) ?? "-", changeText(summary, argv.keyEncoding)].join("  "),
+          );
+      const clear = count === 0 && context.out.isTTY === true ? "\r\u001b[K" : "";
+      await sayChunk(context, `${clear}${line}\n`);
+      count += 1;
+    }
+  });
   if (count > 0) return EXIT.done;
   const hint = key !== undefined && !argv.prefix ? "; --prefix lists the keys that start with KEY" : "";
   throw new CliError("KEY_NOT_FOUND", EXIT.negative, `no changes found${hint}`);

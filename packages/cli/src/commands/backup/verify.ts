@@ -54,7 +54,7 @@ async function verifyOne(context: Context, argv: VerifyArguments): Promise<ExitC
   for (const { code, message } of problems) context.err.write(`error: ${visible(message)} (${code})\n`);
   if (problems.some(({ code }) => code === "BACKUP_DAMAGED"))
     context.err.write(
-      "note: to let a running cluster mend its backup, delete each damaged object, or for a part its snapshot's object in snapshots/. Then run `raftkv leader transfer`, or restart a single node\n",
+      "note: a running cluster can mend damage in or after the newest snapshot: delete each damaged object, or for a part its snapshot's object in snapshots/. Then run `raftkv leader transfer`, or restart a single node\n",
     );
   const outcome = problems.length === 0 ? "is intact" : `has ${counted(problems.length, "problem")}`;
   say(

@@ -42,12 +42,14 @@ export class Folder {
     return listStored(this.#location, this.clusterId, kind, fromIndex);
   }
 
-  /** Lists the other clusters that have a snapshot in the location. */
+  /** Lists the other clusters that have an object in the location. */
   async neighbours(): Promise<string[]> {
     const others: string[] = [];
     for (const name of await this.#location.list("")) {
       if (name === this.clusterId || !CLUSTER_FOLDER.test(name)) continue;
-      if ((await listStored(this.#location, name, "snapshots")).length > 0) others.push(name);
+      const has = async (kind: Kind): Promise<boolean> =>
+        (await listStored(this.#location, name, kind)).length > 0;
+      if ((await has("snapshots")) || (await has("log"))) others.push(name);
     }
     return others;
   }

@@ -80,19 +80,20 @@ async function advance(
   const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
     damage.push(error),
   );
-  let lastIndex = null as number | null;
+  let cut = null as Cut | null;
   for await (const { frames, object } of batches) {
     if (object.timeMs > untilMs) {
       const ahead = (): AsyncIterable<Batch> =>
-        entriesAfter(folder, backup.logs, { ...replay.store.applied }, () => undefined);
-      lastIndex ??= await lastIndexAt(untilMs, ahead(), replay);
+        entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
+      cut ??= await lastIndexAt(untilMs, ahead(), replay);
     }
-    const count = Math.min(frames.length, (lastIndex ?? Infinity) - replay.index);
+    const count = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
     // The entries that follow a revision without changing keys belong to it, so the last revision means the very end.
     const isWithin = object.revision === revision;
     if (replay.store.revision === revision && !isWithin) return timeMs;
     await replay.apply(object, frames.slice(0, count), isWithin ? Infinity : revision);
     onBytes(object.bytes);
+    if (count < frames.length && cut?.isCertain === false) break;
     if (count < frames.length) return untilMs;
     if (count > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
     if (replay.store.revision === revision && !isWithin) return timeMs;
@@ -107,6 +108,12 @@ async function advance(
   throw new BackupError("BACKUP_DAMAGED", `${cause.message}; the last point before the damage is ${last}`);
 }
 
+interface Cut {
+  readonly index: number;
+  /** Is false if the log breaks off before the next entries are dated. */
+  readonly isCertain: boolean;
+}
+
 /**
  * Returns the index of the last entry that was written by `untilMs`. An entry that was written while the calendar had
  * lapsed is dated by the next agreed time, as its stamp is (B8, F16). That time may be in a later object.
@@ -115,7 +122,7 @@ async function lastIndexAt(
   untilMs: number,
   batches: AsyncIterable<Batch>,
   { machine, store }: Replay,
-): Promise<number> {
+): Promise<Cut> {
   let { logTimeMs } = machine;
   let { index, term } = store.applied;
   let originMs = machine.calendar.isCurrent ? machine.calendar.originMs : 0;
@@ -130,12 +137,13 @@ async function lastIndexAt(
       undated.push(logTimeMs);
       if (originMs === 0) continue;
       for (const ms of undated.splice(0)) {
-        if (ms + originMs > untilMs) return index;
+        if (ms + originMs > untilMs) return { index, isCertain: true };
         index += 1;
       }
     }
     // Only the last of the objects that were shipped together shows that no time had been agreed when it was named.
-    if (undated.length > 0 && object.revision !== 0 && object.timeMs > untilMs) break;
+    if (undated.length > 0 && object.revision !== 0 && object.timeMs > untilMs)
+      return { index, isCertain: true };
   }
-  return index;
+  return { index, isCertain: false };
 }

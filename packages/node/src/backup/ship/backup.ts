@@ -66,7 +66,7 @@ export class Backup {
   readonly #last = { look: -Infinity, wholeLook: -Infinity, ship: -Infinity, prune: -Infinity };
   /** The end of the last attempt at a snapshot. A listing from before that time is outdated. */
   #snapshotEndedMs = -Infinity;
-  /** The last term in which this member listed the backup as its leader. */
+  /** The last term in which this member has adopted a complete listing. */
   #listedTerm = 0;
   /** When this member found that the snapshots had vanished. */
   #lostMs = -Infinity;
@@ -176,7 +176,6 @@ export class Backup {
     const startMs = performance.now();
     const shipper = this.#shipper ?? new Shipper(folder, serving);
     if (shipper.term !== this.#listedTerm) this.#last.wholeLook = -Infinity;
-    this.#listedTerm = shipper.term;
     const view = await this.#look();
     let isAdopted: boolean;
     try {
@@ -192,6 +191,7 @@ export class Backup {
       throw error;
     }
     if (!isAdopted) return false;
+    this.#listedTerm = shipper.term;
     this.#shipper = shipper;
     this.#take(view, startMs);
     return true;

@@ -15,6 +15,7 @@ describe("the status of a node whose hash finds the damage (S12)", () => {
     };
     const source = {
       options: {},
+      backup: { member: null },
       formation: { record: { members: [] }, members: [], foreign: { all: [] } },
       serving: () => ({ group, store }),
       failure: () => null,

@@ -36,6 +36,7 @@ async function cutAt(given: Case) {
   const cut: unknown[] = [];
   const compaction = new LogCompaction({
     group: 1,
+    compactable: (wanted: number) => wanted,
     raft: { status: () => status, baseAt: (index: number) => ({ index, term: 1 }) },
     log: {
       tailStart: (_group: number, bytes: number) => 101 - bytes,
