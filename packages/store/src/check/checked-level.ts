@@ -5,6 +5,7 @@ import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } 
 import { PACK_REVISIONS } from "../record/change-ref.js";
 import { ATTACHED, CHANGE, CHANGE_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
+import { compareKeys } from "../tables/key-order.js";
 
 const CHECKSUM_BYTES = 4;
 /** The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. */
@@ -55,7 +56,7 @@ export class CheckedLevel implements LevelDatabase {
           const [key, stored] = record;
           record[1] = this.#verified(key, stored);
           // A corrupt table index can point to blocks that are intact but out of order.
-          if (last !== null && key.compare(last) !== direction)
+          if (last !== null && direction * compareKeys(key, 0, key.length, last, 0, last.length) <= 0)
             throw damagedRecord(this.location, key, "in key order", "it out of order");
           last = key;
         }

@@ -1,7 +1,7 @@
 import { missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { RecordHeader, damaged } from "../record/record.js";
-import { ATTACHED, CHANGE, userKeyOf, keyOfLatest, revisionOfChange } from "../record/record-keys.js";
+import { ATTACHED, LATEST_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import type { EmptyRevisions } from "./empty-revisions.js";
 import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
@@ -27,11 +27,28 @@ export class RecordsAudit {
     this.#tally = new RevisionTally(floor + 1, { database: { location }, emptyRevisions, floor });
   }
 
-  /** @throws {StoreCorruptError} a record that should precede this one is missing. */
+  /** Adds a record of LevelDB. @throws {StoreCorruptError} a record that should precede this one is missing. */
   add(recordKey: Buffer, record: Buffer): void {
     if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
-    else if (recordKey[0] === CHANGE) this.#change(userKeyOf(recordKey), record);
-    else this.#latest(keyOfLatest(recordKey), record);
+    else this.#change(recordKey, record);
+  }
+
+  /**
+   * Adds a latest version whose key is at [keyFrom, keyTo), and whose record follows up to `to`.
+   * @throws {StoreCorruptError} a record to which it refers is missing.
+   */
+  addLatest(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
+    const fault = this.#header.read(bytes, keyTo, to);
+    const { modRevision, version, lease } = this.#header;
+    const { floor, revision } = this.#position;
+    // The tally has counted the changes above the floor, so most records need no look-up, and no view of their key.
+    if (fault === null && modRevision > floor && modRevision <= revision && lease === 0) return;
+    const key = bytes.subarray(keyFrom + LATEST_PREFIX_BYTES, keyTo);
+    if (fault !== null) throw damaged(this.#location, key.toString("latin1"), fault);
+    if (modRevision > revision) throw undoneVersion(this.#location, Buffer.from(key), modRevision);
+    if (version > 0) this.#expectChange(key, modRevision);
+    if (lease === 0 || this.#marks.has(lease, key)) return;
+    throw missingMark(this.#location, Buffer.from(key), lease);
   }
 
   /** @throws {StoreCorruptError} the last changes are missing. */
@@ -39,34 +56,22 @@ export class RecordsAudit {
     this.#tally.end(this.#position.revision);
   }
 
-  #change(key: Buffer, record: Buffer): void {
-    const { modRevision, sub, previous, version } = this.#read(key, record);
+  #change(recordKey: Buffer, record: Buffer): void {
+    const fault = this.#header.read(record, 0, record.length);
+    if (fault !== null) throw damaged(this.#location, userKeyOf(recordKey).toString("latin1"), fault);
+    const { modRevision, sub, previous, version } = this.#header;
     if (modRevision <= this.#position.floor) {
-      this.#oldChanges.add(modRevision, key);
+      this.#oldChanges.add(modRevision, userKeyOf(recordKey));
       return;
     }
     this.#tally.add(modRevision, sub, record[0] ?? 0);
     // The key's previous change must exist. The check is skipped if this change created the key (version 1), because
     // the previous change can then only be a deletion, and deletions may have been garbage-collected (S4).
-    if (version !== 1) this.#expectChange(key, previous);
-  }
-
-  #latest(key: Buffer, record: Buffer): void {
-    const { modRevision, version, lease } = this.#read(key, record);
-    if (modRevision > this.#position.revision) throw undoneVersion(this.#location, key, modRevision);
-    if (version > 0) this.#expectChange(key, modRevision);
-    if (lease === 0 || this.#marks.has(lease, key)) return;
-    throw missingMark(this.#location, key, lease);
+    if (version !== 1) this.#expectChange(userKeyOf(recordKey), previous);
   }
 
   #expectChange(key: Buffer, revision: number): void {
     if (revision <= this.#position.floor && !this.#oldChanges.has(revision, key))
-      throw missingChange(this.#location, key, revision, "none");
-  }
-
-  #read(key: Buffer, record: Buffer): RecordHeader {
-    const fault = this.#header.read(record, 0, record.length);
-    if (fault !== null) throw damaged(this.#location, key.toString("latin1"), fault);
-    return this.#header;
+      throw missingChange(this.#location, Buffer.from(key), revision, "none");
   }
 }

@@ -107,13 +107,17 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
       ) {
         for (const entry of blocks.take()) {
           const [key] = entry;
-          if (key.compare(gte) >= 0 && key.compare(lt) < 0) found.push(entry);
+          if (!isBefore(key, gte) && isBefore(key, lt)) found.push(entry);
         }
       }
       return found;
     },
     close: () => blocks.close(),
   };
+}
+
+function isBefore(key: Buffer, other: Buffer): boolean {
+  return compareKeys(key, 0, key.length, other, 0, other.length) < 0;
 }
 
 /** Calls `act` for each change in a raw LevelDB record. Removal marks and notes contain no changes. */
@@ -231,7 +235,7 @@ class Blocks {
       const more = await this.#iterator.nextv(count);
       this.#hasEnded = more.length === 0;
       this.#read = this.#read.slice(this.#at);
-      for (const entry of more) if (!isNote(...entry)) this.#read.push(entry);
+      for (const entry of more) if (!isNote(entry[0], entry[1])) this.#read.push(entry);
       this.#at = 0;
       this.#findEnd();
     }
@@ -241,7 +245,7 @@ class Blocks {
   /** The pack of the current block, or null if the block is a single record. */
   get pack(): Entry | null {
     const first = this.#read[this.#at];
-    return first !== undefined && isPack(...first) ? first : null;
+    return first !== undefined && isPack(first[0], first[1]) ? first : null;
   }
 
   get records(): readonly Entry[] {
@@ -254,11 +258,11 @@ class Blocks {
   }
 
   /** Returns the live records of the current block in key order, and advances to the next block. */
-  take(): Entry[] {
+  take(): readonly Entry[] {
     const { pack, records } = this;
     this.pass();
+    if (pack === null) return records.every(isLive) ? records : [];
     const live = records.filter(isLive);
-    if (pack === null) return live;
     const changes = unpack(pack[1], this.#location, records).map(([key, record]): Entry => [key, record]);
     // After a power loss, a pack and live unpacked changes can exist for the same range of revisions (S1).
     return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));

@@ -2,17 +2,21 @@ import { createHash } from "node:crypto";
 import { SNAPSHOT_HEAD_FORMAT, decodeCheckpoint } from "../checkpoint/checkpoint-file.js";
 import type { Checkpoint } from "../checkpoint/checkpoint-file.js";
 import { StoreCorruptError } from "../bytes/errors.js";
+import { compareKeys } from "../tables/key-order.js";
 import { SnapshotDamagedError, decodeChunk, eachRecord } from "./snapshot-chunk.js";
 import type { ChunkKind } from "./snapshot-chunk.js";
 import { decodeEnd } from "./snapshot-reader.js";
-import { isSnapshotKey } from "./snapshot-records.js";
+import { isSnapshotKind } from "./snapshot-records.js";
+
+type TakeRecord = (key: Buffer, value: Buffer) => void;
 
 /** Verifies that the chunks of a snapshot are intact, in order and complete (S10). */
 export class SnapshotCheck {
   readonly #hash = createHash("sha256");
   #next = 0;
   #records = 0;
-  #lastKey: Buffer | null = null;
+  /** Is empty at first, which sorts before every valid key. */
+  #lastKey: Buffer = Buffer.alloc(0);
   /** The parts received so far of the head, which is the checkpoint at the start of a snapshot. */
   #pieces: Buffer[] = [];
   #head: Checkpoint | null = null;
@@ -45,7 +49,7 @@ export class SnapshotCheck {
    * Verifies the next chunk and calls `take` with views of each of its records.
    * @throws {SnapshotDamagedError} the chunk is corrupt or out of order. No more chunks may be added.
    */
-  add(bytes: Buffer, take: (key: Buffer, value: Buffer) => void): ChunkKind {
+  add(bytes: Buffer, take: TakeRecord | null): ChunkKind {
     const { kind, number, isStamped, body } = decodeChunk(bytes);
     if (number !== this.#next) throw new SnapshotDamagedError(`chunk ${this.#next}`, `chunk ${number}`);
     const inHead = this.#head === null;
@@ -64,20 +68,25 @@ export class SnapshotCheck {
     return kind;
   }
 
-  #eachRecord(body: Buffer, take: (key: Buffer, value: Buffer) => void): void {
-    eachRecord(body, (key, value) => {
-      if (!isSnapshotKey(key)) throw new SnapshotDamagedError("a record's key", `0x${shown(key)}`);
-      if (this.#lastKey !== null && this.#lastKey.compare(key) >= 0) {
+  #eachRecord(body: Buffer, take: TakeRecord | null): void {
+    // The keys are compared in place, because a view of each would cost more than the rest of the check.
+    let [last, lastFrom, lastTo] = [this.#lastKey, 0, this.#lastKey.length];
+    eachRecord(body, (keyFrom, keyTo, to) => {
+      if (keyFrom === keyTo || !isSnapshotKind(body[keyFrom]))
+        throw new SnapshotDamagedError("a record's key", `0x${shown(body.subarray(keyFrom, keyTo))}`);
+      if (compareKeys(last, lastFrom, lastTo, body, keyFrom, keyTo) >= 0) {
         throw new SnapshotDamagedError(
-          `a key after 0x${shown(this.#lastKey)}`,
-          `0x${shown(key)}: records must be in key order`,
+          `a key after 0x${shown(last.subarray(lastFrom, lastTo))}`,
+          `0x${shown(body.subarray(keyFrom, keyTo))}: records must be in key order`,
         );
       }
-      this.#lastKey = key;
+      last = body;
+      lastFrom = keyFrom;
+      lastTo = keyTo;
       this.#records += 1;
-      take(key, value);
+      take?.(body.subarray(keyFrom, keyTo), body.subarray(keyTo, to));
     });
-    if (this.#lastKey !== null) this.#lastKey = Buffer.from(this.#lastKey);
+    this.#lastKey = Buffer.from(last.subarray(lastFrom, lastTo));
   }
 
   #end(body: Buffer): void {

@@ -1,5 +1,7 @@
 import { crc32 } from "node:zlib";
 import { StoreError } from "../bytes/errors.js";
+import { readUint32, writeUint32 } from "../bytes/uint32.js";
+import { copyBytes, withRoom } from "../tables/entries.js";
 
 /**
  * The header of a snapshot chunk, which is the same on the wire and in a file. All numbers are little-endian:
@@ -68,24 +70,49 @@ export function encodeChunk(kind: ChunkKind, number: number, body: Buffer, isSta
   return seal(kind, number, chunk, isStamped);
 }
 
-/** Encodes a chunk of records. Each has a key length and a value length (4 bytes each), then the key and the value. */
-export function encodeRecords(
-  number: number,
-  records: readonly (readonly [Buffer, Buffer])[],
-  isStamped = false,
-): Buffer {
-  let bytes = CHUNK_HEADER_BYTES;
-  for (const [key, value] of records) bytes += RECORD_HEADER_BYTES + key.length + value.length;
-  const chunk = Buffer.allocUnsafe(bytes);
-  let at = CHUNK_HEADER_BYTES;
-  for (const [key, value] of records) {
-    chunk.writeUInt32LE(key.length, at);
-    chunk.writeUInt32LE(value.length, at + 4);
-    chunk.set(key, at + RECORD_HEADER_BYTES);
-    chunk.set(value, at + RECORD_HEADER_BYTES + key.length);
-    at += RECORD_HEADER_BYTES + key.length + value.length;
+/**
+ * Collects the body of a chunk of records in a reused buffer. Each record has a key length and a value length (4 bytes
+ * each), then the key and the value.
+ */
+export class RecordsBody {
+  records = 0;
+  readonly #usual = Buffer.allocUnsafeSlow(2 * CHUNK_BYTES_TARGET);
+  #bytes: Buffer = this.#usual;
+  #used = 0;
+
+  get bytes(): Buffer {
+    return this.#bytes.subarray(0, this.#used);
   }
-  return seal("records", number, chunk, isStamped);
+
+  /** Empties the body, and drops the larger buffer that a large record needed. */
+  clear(): void {
+    this.records = 0;
+    this.#bytes = this.#usual;
+    this.#used = 0;
+  }
+
+  add(key: Buffer, value: Buffer): void {
+    const at = this.#reserve(key.length, value.length);
+    this.#bytes.set(key, at);
+    this.#bytes.set(value, at + key.length);
+  }
+
+  /** Adds a record whose key is at [keyFrom, keyTo), and whose value follows up to `to`. */
+  addJoined(source: Buffer, keyFrom: number, keyTo: number, to: number): void {
+    const at = this.#reserve(keyTo - keyFrom, to - keyTo);
+    copyBytes(source, keyFrom, to, this.#bytes, at);
+  }
+
+  /** Writes the lengths of a new record, and returns the offset for its key. */
+  #reserve(keyBytes: number, valueBytes: number): number {
+    const at = this.#used;
+    this.#bytes = withRoom(this.#bytes, at, RECORD_HEADER_BYTES + keyBytes + valueBytes);
+    writeUint32(this.#bytes, at, keyBytes);
+    writeUint32(this.#bytes, at + 4, valueBytes);
+    this.#used = at + RECORD_HEADER_BYTES + keyBytes + valueBytes;
+    this.records += 1;
+    return at + RECORD_HEADER_BYTES;
+  }
 }
 
 /**
@@ -122,20 +149,23 @@ function hex(crc: number): string {
   return `0x${crc.toString(16).padStart(8, "0")}`;
 }
 
-/** Calls `take` with views of each record in a chunk body. @throws {SnapshotDamagedError} a length is invalid. */
-export function eachRecord(body: Buffer, take: (key: Buffer, value: Buffer) => void): void {
+/**
+ * Calls `take` with the offsets of each record in a chunk body. The value follows the key, up to `to`.
+ * @throws {SnapshotDamagedError} a length is invalid.
+ */
+export function eachRecord(body: Buffer, take: (keyFrom: number, keyTo: number, to: number) => void): void {
   let at = 0;
   while (at < body.length) {
     const keyStart = at + RECORD_HEADER_BYTES;
     if (keyStart > body.length) {
       throw new SnapshotDamagedError("a record", `${body.length - at} bytes to the end of the chunk`);
     }
-    const valueStart = keyStart + body.readUInt32LE(at);
-    const end = valueStart + body.readUInt32LE(at + 4);
+    const valueStart = keyStart + readUint32(body, at);
+    const end = valueStart + readUint32(body, at + 4);
     if (end > body.length) {
       throw new SnapshotDamagedError("a record inside its chunk", `${end - body.length} bytes more`);
     }
-    take(body.subarray(keyStart, valueStart), body.subarray(valueStart, end));
+    take(keyStart, valueStart, end);
     at = end;
   }
 }

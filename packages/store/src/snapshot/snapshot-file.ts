@@ -219,11 +219,12 @@ export class SnapshotFileParser {
     const { chunk, record } = this.#listener;
     const offset = this.#offset;
     let at = offset + CHUNK_HEADER_BYTES;
+    const take = (key: Buffer, value: Buffer): void => {
+      record?.(key, value, at);
+      at += RECORD_HEADER_BYTES + key.length + value.length;
+    };
     try {
-      const kind = this.#check.add(bytes, (key, value) => {
-        record?.(key, value, at);
-        at += RECORD_HEADER_BYTES + key.length + value.length;
-      });
+      const kind = this.#check.add(bytes, record === undefined ? null : take);
       chunk?.({ kind, bytes, offset });
     } catch (error) {
       if (!(error instanceof SnapshotDamagedError)) throw error;

@@ -3,7 +3,7 @@ import { SNAPSHOT_HEAD_FORMAT, encodeCheckpoint } from "../checkpoint/checkpoint
 import type { SmallState } from "../checkpoint/checkpoint-file.js";
 import { asError, invariant } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
-import { CHUNK_BYTES_TARGET, encodeChunk, encodeRecords } from "./snapshot-chunk.js";
+import { CHUNK_BYTES_TARGET, encodeChunk } from "./snapshot-chunk.js";
 import { SnapshotRecords } from "./snapshot-records.js";
 import type { SnapshotSource } from "./snapshot-records.js";
 
@@ -54,7 +54,7 @@ export class SnapshotReader {
     this.#isStamped = source.isStamped;
     this.#onClosed = onClosed;
     this.#onError = onError;
-    this.#source = new SnapshotRecords(source, CHUNK_BYTES_TARGET);
+    this.#source = new SnapshotRecords(source, { records: RECORDS_PER_CHUNK_MAX, bytes: CHUNK_BYTES_TARGET });
     this.#headMade = state
       // The generation is local to this replica, so it is not sent.
       .then((pieces) => encodeCheckpoint({ ...position, state: pieces, generation: 0 }, SNAPSHOT_HEAD_FORMAT))
@@ -128,10 +128,10 @@ export class SnapshotReader {
       this.#head = this.#head.subarray(CHUNK_BYTES_TARGET);
       return this.#hashed(encodeChunk("head", this.#made, piece, this.#isStamped));
     }
-    const records = await this.#source.next(RECORDS_PER_CHUNK_MAX);
-    if (records.length === 0) return this.#end();
-    this.#records += records.length;
-    return this.#hashed(encodeRecords(this.#made, records, this.#isStamped));
+    const { bytes, records } = await this.#source.next();
+    if (records === 0) return this.#end();
+    this.#records += records;
+    return this.#hashed(encodeChunk("records", this.#made, bytes, this.#isStamped));
   }
 
   #hashed(chunk: Buffer): Buffer {

@@ -1,25 +1,34 @@
-import type { Database, DatabaseIterator } from "../disk/database.js";
+import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
+import { nextTurn } from "../bytes/turns.js";
 import type { Position } from "../record/position.js";
 import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
-import { ATTACHED, CHANGE, LATEST, latestKey } from "../record/record-keys.js";
+import {
+  ALL_ATTACHED,
+  ALL_LATEST,
+  ATTACHED,
+  CHANGE,
+  LATEST,
+  LATEST_BEGIN,
+  latestKey,
+} from "../record/record-keys.js";
 import type { Memtables } from "../memory/memtable.js";
 import type { Version } from "../record/version.js";
+import { compareKeys } from "../tables/key-order.js";
+import { RecordsBody } from "./snapshot-chunk.js";
 
-const KINDS: readonly number[] = [ATTACHED, CHANGE, LATEST];
+/** This range also contains `BARRIER_KEY`, which `isSnapshotKind` filters out. */
+const LEVEL_RANGE = { gte: ALL_ATTACHED.gte, lt: LATEST_BEGIN, reverse: false } as const;
+/** Skipping this many removals blocks the event loop for about a millisecond (C5). */
+const REMOVALS_PER_TURN = 4_096;
 
-/** This range also contains `BARRIER_KEY`, which `isSnapshotKey` filters out. */
-const RECORD_RANGE = {
-  gte: Buffer.from([Math.min(...KINDS)]),
-  lt: Buffer.from([Math.max(...KINDS) + 1]),
-} as const;
-
-export function isSnapshotKey(key: Buffer): boolean {
-  return KINDS.includes(key[0] ?? 0);
+/** Whether a snapshot holds the records whose keys start with this byte. */
+export function isSnapshotKind(kind: number | undefined): boolean {
+  return kind === ATTACHED || kind === CHANGE || kind === LATEST;
 }
 
-type SnapshotRecord = [key: Buffer, record: Buffer];
+type SnapshotRecord = readonly [key: Buffer, record: Buffer];
 
 export interface SnapshotSource {
   readonly database: Database;
@@ -31,79 +40,126 @@ export interface SnapshotSource {
   readonly isStamped: boolean;
 }
 
+/** A chunk ends once it has this many records, or once their keys and values total this many bytes. */
+interface ChunkLimits {
+  readonly records: number;
+  readonly bytes: number;
+}
+
 /**
  * Lists a point-in-time view of all records in key order. The latest versions come last, and include those that are
  * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
-  readonly #iterator: DatabaseIterator;
+  readonly #level: DatabaseIterator;
+  readonly #tables: LatestRecords;
   readonly #audit: RecordsAudit;
-  readonly #bytesMax: number;
+  readonly #body = new RecordsBody();
+  readonly #limits: ChunkLimits;
   readonly #inlineValueBytesMax: number;
   readonly #isStamped: boolean;
   readonly #inMemory: Iterator<Version, void, void>;
-  #nextInMemory: Version | null;
-  #read: SnapshotRecord[] = [];
+  #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
+  #read: readonly SnapshotRecord[] = [];
   #readAt = 0;
-  #readEnded = false;
+  #hasLevelEnded = false;
+  #removals = 0;
+  /** The size of the current chunk's keys and values, as they are stored. */
+  #bytes = 0;
 
-  /** One call to `next` returns about `bytesMax` bytes, or a single larger record. */
-  constructor(source: SnapshotSource, bytesMax: number) {
+  constructor(source: SnapshotSource, limits: ChunkLimits) {
     const { database, memtables, inlineValueBytesMax } = source;
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, database.location);
-    this.#iterator = database.iterator({ ...RECORD_RANGE, reverse: false, highWaterMarkBytes: bytesMax });
-    this.#bytesMax = bytesMax;
-    this.#isStamped = source.isStamped;
+    // All three views are taken in one turn, so that they show the same moment (S10).
+    this.#level = database.iterator({ ...LEVEL_RANGE, highWaterMarkBytes: limits.bytes });
+    this.#tables = database.latest({ ...ALL_LATEST, reverse: false, isLong: true });
     this.#inMemory = memtables.immutableView();
-    this.#nextInMemory = this.#inMemory.next().value ?? null;
+    this.#limits = limits;
+    this.#isStamped = source.isStamped;
     this.#inlineValueBytesMax = inlineValueBytesMax;
+    this.#advanceInMemory();
   }
 
-  /** Returns up to `max` records, or an empty array at the end. */
-  async next(max: number): Promise<SnapshotRecord[]> {
-    const records: SnapshotRecord[] = [];
-    for (let bytes = 0; records.length < max && bytes < this.#bytesMax;) {
-      while (!this.#readEnded && this.#readAt === this.#read.length) {
-        const read = await this.#iterator.nextv(max);
-        this.#read = read.filter(([key]) => isSnapshotKey(key));
-        this.#readAt = 0;
-        this.#readEnded = read.length === 0;
-      }
-      const next = this.#next();
-      if (next === null) {
+  /** Returns the records of the next chunk, which are none at the end. The next call overwrites them. */
+  async next(): Promise<RecordsBody> {
+    this.#body.clear();
+    this.#bytes = 0;
+    while (this.#hasRoom && !this.#hasLevelEnded) {
+      const read = this.#read[this.#readAt++];
+      if (read === undefined) await this.#readLevel();
+      else if (isSnapshotKind(read[0][0])) this.#addFromLevel(read[0], read[1]);
+    }
+    while (this.#hasRoom) {
+      if (!this.#tables.isLoaded) await this.#tables.load();
+      if (this.#tables.current?.offsets.isRemoval === true) {
+        this.#tables.advance();
+        if ((this.#removals += 1) % REMOVALS_PER_TURN === 0) await nextTurn();
+      } else if (!this.#addLatest()) {
         this.#audit.end();
         break;
       }
-      const [key, record] = next;
-      this.#audit.add(key, record);
-      // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
-      if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
-      records.push(key[0] === CHANGE && !this.#isStamped ? [key, withoutStamp(record)] : next);
-      bytes += key.length + record.length;
     }
-    return records;
+    return this.#body;
   }
 
   async close(): Promise<void> {
-    await this.#iterator.close();
+    try {
+      await this.#level.close();
+    } finally {
+      await this.#tables.close();
+    }
   }
 
-  /** Returns the next record from the database or the memtables. If both have the key, the memtables win. */
-  #next(): SnapshotRecord | null {
-    const record = this.#read[this.#readAt];
+  get #hasRoom(): boolean {
+    return this.#body.records < this.#limits.records && this.#bytes < this.#limits.bytes;
+  }
+
+  async #readLevel(): Promise<void> {
+    this.#read = await this.#level.nextv(this.#limits.records);
+    this.#readAt = 0;
+    this.#hasLevelEnded = this.#read.length === 0;
+    // Close early, because LevelDB cannot drop removed records while an iterator is open.
+    if (this.#hasLevelEnded) await this.#level.close();
+  }
+
+  #addFromLevel(key: Buffer, record: Buffer): void {
+    this.#audit.add(key, record);
+    // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
+    if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
+    this.#body.add(key, key[0] === CHANGE && !this.#isStamped ? withoutStamp(record) : record);
+    this.#bytes += key.length + record.length;
+  }
+
+  /** Adds the next latest version, or returns false at the end. The memtables win if the tables have the key too. */
+  #addLatest(): boolean {
+    const entry = this.#tables.current;
     const inMemory = this.#nextInMemory;
-    if (inMemory === null || (record !== undefined && record[0][0] !== LATEST)) {
-      this.#readAt += 1;
-      return record ?? null;
+    if (entry !== null) {
+      const { bytes, offsets } = entry;
+      const { keyFrom, keyTo, to } = offsets;
+      const order =
+        inMemory === null ? -1 : compareKeys(bytes, keyFrom, keyTo, inMemory.key, 0, inMemory.key.length);
+      if (order < 0) this.#addJoined(bytes, keyFrom, keyTo, to);
+      if (order <= 0) this.#tables.advance();
+      if (order < 0) return true;
     }
-    const name = record?.[0].toString("latin1", 1);
-    if (record !== undefined && name !== undefined && name < inMemory.key) {
-      this.#readAt += 1;
-      return record;
-    }
-    if (name === inMemory.key) this.#readAt += 1;
-    this.#nextInMemory = this.#inMemory.next().value ?? null;
-    const key = latestKey(Buffer.from(inMemory.key, "latin1"));
-    return [key, encodeLatest(inMemory, this.#inlineValueBytesMax)];
+    if (inMemory === null) return false;
+    const joined = Buffer.concat([inMemory.key, encodeLatest(inMemory.version, this.#inlineValueBytesMax)]);
+    this.#addJoined(joined, 0, inMemory.key.length, joined.length);
+    this.#advanceInMemory();
+    return true;
+  }
+
+  /** Adds a latest version whose key is at [keyFrom, keyTo), and whose record follows up to `to`. */
+  #addJoined(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
+    this.#audit.addLatest(bytes, keyFrom, keyTo, to);
+    this.#body.addJoined(bytes, keyFrom, keyTo, to);
+    this.#bytes += to - keyFrom;
+  }
+
+  #advanceInMemory(): void {
+    const version = this.#inMemory.next().value;
+    this.#nextInMemory =
+      version === undefined ? null : { key: latestKey(Buffer.from(version.key, "latin1")), version };
   }
 }

@@ -10,12 +10,13 @@ import {
 } from "@raftkv/store";
 import type { Checkpoint, StoreOptions } from "@raftkv/store";
 import { expect } from "chai";
-import { MARK, attachedKey, changeKey } from "../../dist/record/record-keys.js";
+import { openDatabase } from "../../dist/disk/database.js";
+import { MARK, attachedKey, changeKey, latestKey } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { whenCollected } from "../support/expect-records.js";
 import { applyTo, durableNow, openWithGroup } from "../support/log.js";
 import type { KeyOperation, Operation } from "../support/model.js";
-import { editRecords, locationOf } from "../support/raw-records.js";
+import { EXISTING, editRecords, locationOf } from "../support/raw-records.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const put = (key: string, lease = 0): KeyOperation => ({
@@ -124,12 +125,45 @@ describe("A store with a damaged or missing record", () => {
     const missing = [
       changeKey(1, bytes("old")),
       changeKey(2, bytes("replaced")),
+      changeKey(4, bytes("a")),
+      changeKey(4, bytes("b")),
+      changeKey(5, bytes("replaced")),
+      changeKey(8, bytes("")),
       changeKey(16, bytes("key-16")),
       attachedKey(LEASE, bytes("leased")),
     ];
     for (const key of missing) {
       const store = await without(key);
       expect(await damageOf(() => store.verify())).to.equal(store.damage);
+    }
+  });
+
+  it("S11: ends no snapshot that has a record with a wrong checksum, whatever its kind", async () => {
+    const keys = [
+      attachedKey(LEASE, bytes("leased")),
+      changeKey(4, bytes("a")),
+      changeKey(8, bytes("")),
+      bytes("K"),
+    ];
+    for (const key of keys) {
+      const directory = await copy();
+      await editRecords(directory, (_, batch) => batch.put(key, bytes("other bytes")));
+      const store = await open(directory);
+      expect((await damageOf(() => store.verify())).message).to.include("with its checksum");
+    }
+  });
+
+  it("S13: ends no snapshot with a latest version that is malformed, or newer than the store", async () => {
+    const ofRevision100 = Buffer.from("0064006401000000", "hex");
+    for (const record of [Buffer.from([0xff]), ofRevision100]) {
+      const directory = await copy();
+      const database = await openDatabase(await locationOf(directory), EXISTING);
+      const batch = database.batch();
+      batch.put(latestKey(bytes("new")), record);
+      await batch.write({ sync: true });
+      await database.close();
+      const store = await open(directory);
+      expect((await damageOf(() => store.verify())).keys).to.deep.equal([bytes("new")]);
     }
   });
 

@@ -24,8 +24,8 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "",
     ]),
     mutant("S13", "damage passes into a snapshot below the floor", "check/records-audit.ts", [
-      "if (version !== 1) this.#expectChange(key, previous);",
-      "if (version < 0) this.#expectChange(key, previous);",
+      "if (version !== 1) this.#expectChange(",
+      "if (version < 0) this.#expectChange(",
     ]),
     mutant("S13", "damage passes into a snapshot as a key without its mark", "check/records-audit.ts", [
       "if (lease === 0 || this.#marks",

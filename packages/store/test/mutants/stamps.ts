@@ -22,7 +22,7 @@ export const MUTANTS_OF_STAMPS: readonly Mutant[] = [
   ]),
   mutantsIn("snapshot/snapshot-records.ts", "stamps")("S17", "a snapshot of format 1 has stamps", [
     "key[0] === CHANGE && !this.#isStamped",
-    "key[0] === CHANGE && !this.#isStamped && bytes < 0",
+    "key[0] === CHANGE && !this.#isStamped && key.length < 0",
   ]),
   mutantsIn("snapshot/snapshot-check.ts", "stamps")(
     "S17",

@@ -23,6 +23,25 @@ async function chunksOf(reader: SnapshotReader): Promise<Buffer[]> {
   return chunks;
 }
 
+/** Encodes dumped records in the plainest way, as docs/internals/storage-format.md describes the chunks of records. */
+function bodiesOf(records: ReadonlyMap<string, Buffer>): Buffer[] {
+  const bodies: Buffer[][] = [];
+  let bytes = Infinity;
+  for (const [hex, stored] of records) {
+    const [key, value, lengths] = [Buffer.from(hex, "hex"), Buffer.from(stored), Buffer.alloc(8)];
+    if (key[0] === 0x48) value[0] = (value[0] ?? 0) & ~0x20;
+    lengths.writeUInt32LE(key.length, 0);
+    lengths.writeUInt32LE(value.length, 4);
+    if (bytes >= 128 * 1024 || bodies.at(-1)?.length === 4_096) {
+      bodies.push([]);
+      bytes = 0;
+    }
+    bodies.at(-1)?.push(Buffer.concat([lengths, key, value]));
+    bytes += key.length + value.length;
+  }
+  return bodies.map((body) => Buffer.concat(body));
+}
+
 async function takeIn(directory: string, chunks: readonly Buffer[]): Promise<void> {
   const writer = await receiveSnapshot(directory);
   for (const chunk of chunks) await writer.add(chunk);
@@ -32,6 +51,49 @@ async function takeIn(directory: string, chunks: readonly Buffer[]): Promise<voi
 
 describe("A snapshot stream (S10)", () => {
   afterEach(removeDirectories);
+
+  it("has the bytes that the format prescribes, whether a version is in the tables, in memory or in both", async () => {
+    await withSeeds(byTier(2, 8), async (random) => {
+      const directory = join(await makeDirectory(), "source");
+      const large = (key: string, bytes: number): Operation => ({
+        kind: "put",
+        key: Buffer.from(key),
+        value: Buffer.alloc(bytes, key),
+        lease: 0,
+      });
+      const many = Array.from({ length: 5_000 }, (_, i) => large(`many-${(i * 7) % 5_000}`, i % 3));
+      const history = randomLog(random, 600);
+      // Without late compactions, no record is collected between the snapshot and the dump.
+      const recent = randomLog(random, 30).filter(({ kind }) => kind !== "compact");
+      const operations = [
+        ...history,
+        ...many,
+        large("large", 600_000),
+        ...recent,
+        large("many-7", 1),
+        large("z", 1),
+      ];
+      const source = await openWithGroup(directory);
+      await applyInSplits(source, operations, history.length, random);
+      await applyTo(source, operations, history.length + many.length);
+      await source.checkpoint(durableNow);
+      await whenCollected(source);
+      await source.close({ checkpoint: durableNow });
+      const store = await openWithGroup(directory);
+      await applyTo(store, operations, operations.length);
+      const reader = await store.openSnapshot();
+      const chunks = await chunksOf(reader);
+      await reader.close();
+      await store.close({ checkpoint: durableNow });
+      const expected = bodiesOf(await dumpRecords(directory)).map((body, i) =>
+        encodeChunk("records", i + 1, body),
+      );
+      expect(expected.length).to.be.above(3);
+      expect(chunks.slice(1, -1).map((chunk) => chunk.toString("hex"))).to.deep.equal(
+        expected.map((chunk) => chunk.toString("hex")),
+      );
+    });
+  });
 
   it("is of one applied index while writes go on, and what takes it in is equal at that index and goes on from it", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
