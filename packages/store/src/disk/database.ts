@@ -12,6 +12,7 @@ import type { EntryFiller } from "../tables/merge-tables.js";
 import { SplitDatabase } from "./split-database.js";
 import type { EntryOffsets, EntrySource } from "../tables/entries.js";
 import { SortedTables } from "../tables/sorted-tables.js";
+import type { TablesOptions } from "../tables/sorted-tables.js";
 
 const OPEN_FILES_MAX = 1_000;
 
@@ -136,7 +137,7 @@ export interface DatabaseOptions {
 
 export type OpenDatabase = (
   location: string,
-  options: DatabaseOptions & { readonly create: boolean },
+  options: DatabaseOptions & Pick<TablesOptions, "create" | "isCopy">,
 ) => Promise<Database>;
 
 /**

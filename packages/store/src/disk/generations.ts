@@ -44,6 +44,10 @@ export async function createNextGeneration(
     if (other > live && other !== incoming) await fileSystem.remove(databasePath(directory, other));
   }
   const generation = Math.max(live, incoming, ...found) + 1;
-  const database = await disk.openDatabase(databasePath(directory, generation), { ...options, create: true });
+  const database = await disk.openDatabase(databasePath(directory, generation), {
+    ...options,
+    create: true,
+    isCopy: true,
+  });
   return { database, generation };
 }

@@ -11,6 +11,12 @@ import { isChange, isLatestKey } from "../record/record-keys.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**
+ * Larger write buffers make fewer tables, which need fewer syncs and merges. Sixteen times the usual size was no faster
+ * than this, and the old store still holds its memory.
+ */
+const WRITE_BUFFER_FACTOR = 4;
+
+/**
  * Starts receiving a snapshot next to the store in `directory`, which may stay open and in use (S10).
  * @throws {StoreOpenError} LevelDB cannot be created. File system errors are passed through.
  */
@@ -19,7 +25,9 @@ export async function receiveSnapshot(
   options: Partial<StoreOptions> = {},
   disk: StoreDisk = REAL_DISK,
 ): Promise<SnapshotWriter> {
-  const { database, generation } = await createNextGeneration(directory, storeOptions(options), disk);
+  const usual = storeOptions(options);
+  const forCopy = { ...usual, writeBufferBytes: WRITE_BUFFER_FACTOR * usual.writeBufferBytes };
+  const { database, generation } = await createNextGeneration(directory, forCopy, disk);
   return new SnapshotWriter({ directory, database, generation, disk });
 }
 

@@ -42,6 +42,8 @@ export interface TablesOptions {
   readonly scanStepsPerEntry?: number;
   /** If true, the tables must not exist yet. If false, they must exist. */
   readonly create: boolean;
+  /** A copy serves no requests while it is being filled, so its flushes yield to the event loop but do not pause. */
+  readonly isCopy?: boolean;
 }
 
 /**
@@ -56,6 +58,7 @@ export class SortedTables implements Records {
   readonly location: string;
   readonly #fileSystem: FileSystem;
   readonly #writeBufferBytes: number;
+  readonly #betweenTurns: () => Promise<void>;
   #memory = new EntryList();
   /** The previous write buffer, while it is being flushed. */
   #flushing: EntryList | null = null;
@@ -75,6 +78,7 @@ export class SortedTables implements Records {
     this.location = location;
     this.#fileSystem = fileSystem;
     this.#writeBufferBytes = options.writeBufferBytes;
+    this.#betweenTurns = options.isCopy === true ? nextTurn : briefPause;
     this.#waste = new ScanWaste(options.scanStepsPerEntry);
     this.#tables = opened.tables;
     this.#next = opened.next;
@@ -248,6 +252,7 @@ export class SortedTables implements Records {
       this.#fileSystem,
       tablePath(this.location, number),
       new ListedEntries(list.view()),
+      this.#betweenTurns,
     );
     await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
     this.#flushing = null;

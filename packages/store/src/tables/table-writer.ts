@@ -167,13 +167,14 @@ export async function writeTable(
   fileSystem: FileSystem,
   path: string,
   source: EntrySource,
+  betweenTurns: () => Promise<void> = briefPause,
 ): Promise<TableSize> {
   const writer = await TableWriter.create(fileSystem, path, source.countMax);
   try {
     for (let entries = 1; source.next(); entries++) {
       writer.add(source.bytes, source.from, source.offsets);
       if (writer.isFull) await writer.writeOut();
-      if (entries % ENTRIES_PER_TURN === 0) await briefPause();
+      if (entries % ENTRIES_PER_TURN === 0) await betweenTurns();
     }
     return await writer.finish();
   } finally {
