@@ -58,6 +58,9 @@ cluster-file: \${configDir}/state/cluster.json
 # Old versions of keys stay readable for this long.
 history-keep-ms: 1h
 
+# Snapshots are sent at full speed while no clients are active.
+snapshot-bytes-per-second: auto
+
 # Clients must present a certificate. Its common name is their user name.
 ${addressSettings(machine, "client", machine.clientPort)}
 cert-file: \${configDir}/${CLIENT_FILES.cert}

@@ -13,6 +13,7 @@ import { VERSION } from "../base/version.js";
 import { Readers } from "./reads/readers.js";
 import { AppliedSurvey } from "./reads/applied-survey.js";
 import { CatchUp } from "./catch-up.js";
+import { ClientActivity } from "./client-activity.js";
 import type { GroupHost } from "./group-host.js";
 import { Healing } from "./healing/healing.js";
 import { LeaderDuties } from "./leader-duties.js";
@@ -84,6 +85,7 @@ export interface GroupParts {
   readonly writes: PendingWrites;
   readonly reads: PendingReads;
   readonly readers: Readers;
+  readonly activity: ClientActivity;
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
   readonly healing: Healing | null;
@@ -115,7 +117,12 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
 
   // Catching up by entries and catching up by a snapshot share one throttle.
   const cpuThrottle = new CpuThrottle();
-  const data = replica === null ? null : assembleData(host, { raft, replica, outgoing, cpuThrottle, step });
+  const activity = new ClientActivity({
+    appliedIndex: (): number => applier.appliedIndex,
+    nowMs: () => performance.now(),
+  });
+  const data =
+    replica === null ? null : assembleData(host, { raft, replica, outgoing, cpuThrottle, activity, step });
   const applier: Applies =
     replica === null
       ? new WitnessApplier(appliedIndex, onApplied)
@@ -210,6 +217,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     writes,
     reads,
     readers,
+    activity,
     data,
     healing,
     applier,
@@ -248,17 +256,18 @@ function assembleReads(
 /** Builds the parts that only a member with a store has. */
 function assembleData(
   host: GroupHost,
-  parts: Pick<GroupParts, "raft" | "outgoing"> &
+  parts: Pick<GroupParts, "raft" | "outgoing" | "activity"> &
     Pick<GroupLoop, "step"> & { readonly replica: Replica; readonly cpuThrottle: CpuThrottle },
 ): GroupData {
   const { id: group, logger, options, space } = host;
-  const { outgoing, cpuThrottle, raft, replica, step } = parts;
+  const { activity, outgoing, cpuThrottle, raft, replica, step } = parts;
   const snapshots = new GroupSnapshots({
     group,
     self: serverId(host.record.serverId),
     raft,
     replica,
     cpuThrottle,
+    activity,
     bytesPerSecond: options.snapshotBytesPerSecond,
     idleMs: options.snapshotIdleMs,
     savesMax: options.maxSnapshotSaves,

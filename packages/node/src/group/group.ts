@@ -183,6 +183,7 @@ export class Group {
   /** Notes that a client is about to read this replica. For a while, committed entries are then applied at once. */
   willRead(): void {
     this.#parts.readers.noteRead();
+    this.#parts.activity.noteRead();
     this.#parts.applier.hurry();
   }
 
@@ -210,6 +211,7 @@ export class Group {
     const { bodies, outgoing, raft } = this.#parts;
     const message = incoming(received, { bodies, space: this.#host.space, hasData: this.hasData });
     if (message === null) return;
+    if (message.kind === "readIndexRequest") this.#parts.activity.noteRead();
     outgoing.received(message);
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }

@@ -20,7 +20,8 @@ import type { VitalsMessage } from "./vitals.js";
  * - `fetch`: the follower requests the chunks from `next` on. An unknown id starts a new transfer.
  * - `begin`: the leader has opened a snapshot, which covers the log up to `base`.
  * - `chunk`: one numbered chunk of the snapshot.
- * - `ack`: the follower has received all chunks before `next`.
+ * - `ack`: the follower has received all chunks before `next`. From the leader and with id 0, it says instead that
+ *   no clients were active when the next chunk was sent.
  * - `done`: the follower has installed the snapshot.
  *
  * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0

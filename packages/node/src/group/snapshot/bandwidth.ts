@@ -1,18 +1,27 @@
+import { KNOBS } from "../../settings/knobs/knobs.js";
+
+/** The number that stands for `--snapshot-bytes-per-second auto`. */
+const AUTO = 0;
 /** A sender that was delayed may make up for at most this many milliseconds of unused bandwidth in one burst. */
 const BURST_MS = 50;
 
 /** A rate limiter in bytes per second, shared by several senders. */
 export class Bandwidth {
   readonly #bytesPerMs: number;
+  readonly #isLifted: () => boolean;
   /** The time at which all bytes reserved so far will have been sent. */
   #takenUntilMs = 0;
 
-  constructor(bytesPerSecond: number) {
-    this.#bytesPerMs = bytesPerSecond / 1_000;
+  /** With `AUTO`, the default limit applies, except while `isQuiet` says that no clients are active. */
+  constructor(bytesPerSecond: number, isQuiet: () => boolean = () => false) {
+    const isAuto = bytesPerSecond === AUTO;
+    this.#bytesPerMs = (isAuto ? KNOBS.snapshotBytesPerSecond.default : bytesPerSecond) / 1_000;
+    this.#isLifted = () => isAuto && isQuiet();
   }
 
   /** Reserves `bytes`, and returns the milliseconds to wait before sending them. */
   take(bytes: number, nowMs: number): number {
+    if (this.#isLifted()) return 0;
     const fromMs = Math.max(this.#takenUntilMs, nowMs - BURST_MS);
     this.#takenUntilMs = fromMs + bytes / this.#bytesPerMs;
     return Math.max(0, fromMs - nowMs);

@@ -14,6 +14,7 @@ import type {
   SnapshotTask,
 } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
+import type { ClientActivity } from "../client-activity.js";
 import type { LogProposal } from "../writes/log-proposal.js";
 import type { Replica } from "../replica/replica.js";
 import type { Logger } from "../../log-lines/logger.js";
@@ -30,8 +31,9 @@ export interface GroupSnapshotsOptions {
   readonly self: ServerId;
   readonly raft: Raft<LogProposal>;
   readonly replica: Replica;
-  /** Slows down receiving a snapshot while the CPUs are contended. */
+  /** Slows down receiving a snapshot while clients are active and the CPUs are contended. */
   readonly cpuThrottle: CpuThrottle;
+  readonly activity: ClientActivity;
   readonly bytesPerSecond: number;
   readonly idleMs: number;
   /** The most snapshots that clients may download at the same time. */
@@ -65,11 +67,13 @@ export class GroupSnapshots {
   constructor(options: GroupSnapshotsOptions) {
     this.#options = options;
     const { announce, bytesPerSecond, group, hasRoom, idleMs, logger, raft, replica, step } = options;
-    this.#bandwidth = new Bandwidth(bytesPerSecond);
+    const isQuiet = (): boolean => options.activity.isQuiet();
+    this.#bandwidth = new Bandwidth(bytesPerSecond, isQuiet);
     const send = (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody): void =>
       options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
     const sending = {
       bandwidth: this.#bandwidth,
+      isQuiet,
       idleMs,
       openSnapshot: () => replica.openSnapshot(),
       baseAt: (index: LogIndex) => raft.baseAt(index),
@@ -93,6 +97,7 @@ export class GroupSnapshots {
       expects: (from, term) => term === ASKED || raft.expectsSnapshot(from, term),
       hasRoom,
       cpuThrottle: options.cpuThrottle,
+      isQuiet,
       send,
       onReceived: (received) => {
         if (received.term !== ASKED) step({ kind: "snapshotReceived", ...received });
@@ -188,6 +193,7 @@ export class GroupSnapshots {
   }
 
   tick(nowMs: number): void {
+    this.#options.activity.tick(nowMs);
     this.#sender.tick(nowMs);
     this.#giver.sender.tick(nowMs);
     this.#receiver.tick(nowMs);

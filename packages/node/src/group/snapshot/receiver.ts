@@ -6,6 +6,7 @@ import { delay as pause } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { ASKED } from "./giver.js";
+import { saysQuiet } from "./sender.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
@@ -24,6 +25,8 @@ export interface SnapshotReceiverOptions {
   /** Reserves disk space for a chunk, and returns whether there is enough (W12). */
   readonly hasRoom: (bytes: number) => boolean;
   readonly cpuThrottle: CpuThrottle;
+  /** Whether this member has no active clients of its own. */
+  readonly isQuiet: () => boolean;
   readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
   /** Called when a snapshot is complete, verified and durable next to the current store. */
   readonly onReceived: (received: ReceivedSnapshot) => void;
@@ -48,6 +51,8 @@ interface Incoming {
   /** The number of disk operations for this stream that are queued or running. */
   unfinished: number;
   hurriedMs: number;
+  /** Whether the sender has said, since its last chunk, that no clients are active. */
+  isSenderQuiet: boolean;
 }
 
 /**
@@ -122,6 +127,7 @@ export class SnapshotReceiver {
     if (!this.#options.expects(from, message.term)) return;
     if (message.kind === "begin") this.#begun(wanted, message, nowMs);
     else if (message.kind === "chunk") this.#chunk(message, nowMs);
+    else if (saysQuiet(message) && this.#incoming !== null) this.#incoming.isSenderQuiet = true;
   }
 
   tick(nowMs: number): void {
@@ -177,6 +183,7 @@ export class SnapshotReceiver {
       queued: 0,
       unfinished: 0,
       hurriedMs: nowMs,
+      isSenderQuiet: false,
     };
     this.#incoming = incoming;
     this.#fetchedMs = nowMs;
@@ -192,6 +199,8 @@ export class SnapshotReceiver {
   #chunk(message: SnapshotMessage & { kind: "chunk" }, nowMs: number): void {
     const incoming = this.#incoming;
     if (incoming === null || incoming.transfer !== message.transfer) return;
+    const { isSenderQuiet } = incoming;
+    incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
     this.#fetchedMs = nowMs;
     this.#take(incoming, async () => {
@@ -213,7 +222,8 @@ export class SnapshotReceiver {
         incoming.hurriedMs = nowMs;
         this.#options.cpuThrottle.hurry();
       }
-      const pauseMs = this.#options.cpuThrottle.pauseMs();
+      // Without clients, the throttle would give way only to the sender and to the threads of this transfer.
+      const pauseMs = isSenderQuiet && this.#options.isQuiet() ? 0 : this.#options.cpuThrottle.pauseMs();
       if (pauseMs > 0) await pause(pauseMs);
       this.#receivedBytes += message.bytes.length;
       if (this.#incoming !== incoming) return;

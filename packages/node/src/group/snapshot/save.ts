@@ -1,6 +1,6 @@
 import { encodeAbout } from "@raftkv/store";
 import type { SnapshotAbout, SnapshotReader } from "@raftkv/store";
-import { delay as pause, performance } from "@raftkv/protocol/timers";
+import { delay as pause, nextTurn, performance } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
 /**
@@ -25,6 +25,8 @@ export async function handOut({ about, bandwidth, reader }: SaveOptions, take: T
       reader.release(number + 1);
       const waitMs = bandwidth.take(bytes.length, performance.now());
       if (waitMs > 0) await pause(waitMs, { ref: false });
+      // Chunks that come from memory and go to a fast reader would otherwise all be made in one turn (C5).
+      else await nextTurn();
       await take(bytes);
     }
   } finally {

@@ -9,8 +9,20 @@ import { Transfer } from "./transfer.js";
 /** The announcement is repeated after this much silence, since the follower may have missed it or restarted. */
 const ANNOUNCE_AGAIN_MS = 500;
 
+/**
+ * Precedes each chunk that is sent while no clients are active. It has the form of an acknowledgement, which earlier
+ * releases ignore, whereas they close the connection on a new code or field. No transfer has the id 0.
+ */
+const QUIET = { kind: "ack", transfer: 0, next: 0 } as const;
+
+export function saysQuiet({ kind, transfer }: SnapshotMessage): boolean {
+  return kind === QUIET.kind && transfer === QUIET.transfer;
+}
+
 export interface SnapshotSenderOptions {
   readonly bandwidth: Bandwidth;
+  /** Whether no clients are active, as far as this member can tell. */
+  readonly isQuiet: () => boolean;
   readonly idleMs: number;
   readonly openSnapshot: () => Promise<SnapshotReader>;
   /** Returns the term and configuration at a log index, as the base for a snapshot. */
@@ -156,7 +168,11 @@ export class SnapshotSender {
       base,
       bandwidth: this.#options.bandwidth,
       askedMs,
-      send: (body) => this.#options.send(announced.to, { term: announced.term, transfer: id, ...body }),
+      send: (body) => {
+        const { isQuiet, send } = this.#options;
+        if (body.kind === "chunk" && isQuiet()) send(announced.to, { term: announced.term, ...QUIET });
+        send(announced.to, { term: announced.term, transfer: id, ...body });
+      },
       onSent: (bytes) => (this.#sentBytes += bytes),
       onFailed: (error) => this.#failed(follower, (error as Error).message),
     });

@@ -12,7 +12,7 @@ export interface Knob {
   readonly max: number;
   /** The unit of a bare number. Sizes and times may also be written with a unit: `64MiB`, `30s`. */
   readonly unit: "ms" | "seconds" | "bytes" | "count";
-  /** A word that may be given in place of 0. */
+  /** A word that stands for 0, even if the range excludes that number. */
   readonly zero?: string;
   readonly description: string;
 }
@@ -21,21 +21,22 @@ const BYTE_UNITS: Readonly<Record<string, number>> = { b: 1, kib: KIB, mib: MIB,
 
 export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
-  if (knob.unit === "bytes") return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB`;
+  const zero = knob.zero === undefined ? "" : `, or ${knob.zero}`;
+  if (knob.unit === "bytes")
+    return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB${zero}`;
   if (knob.unit === "count") return `a whole number ${range}`;
   const unit = knob.unit === "ms" ? "milliseconds" : "seconds";
-  const zero = knob.zero === undefined ? "" : `, or ${knob.zero}`;
   return `a whole number of ${unit} ${range}, or such a time in ms, s, m, h or d, as in 30s${zero}`;
 }
 
 /** Parses a knob's value. Returns null if it is malformed or out of range. */
 export function parseKnob(knob: Knob, text: string): number | null {
+  if (text.trim() === knob.zero) return 0;
   const value = numberOf(knob, text.trim());
   return Number.isInteger(value) && value >= knob.min && value <= knob.max ? value : null;
 }
 
 function numberOf(knob: Knob, text: string): number {
-  if (text === knob.zero) return 0;
   const [, digits, unit] = /^(\d{1,15})\s*([a-z]*)$/i.exec(text) ?? [];
   if (unit === "") return Number(digits);
   if (knob.unit === "ms") return millisecondsOf(text);

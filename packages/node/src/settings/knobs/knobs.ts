@@ -195,7 +195,9 @@ export const KNOBS = {
     min: 64 * KIB,
     max: 16 * GIB,
     unit: "bytes",
-    description: "total bandwidth for sending snapshots",
+    zero: "auto",
+    description:
+      "total bandwidth for sending snapshots; auto is 32MiB while clients are active, and otherwise unlimited",
   },
   snapshotIdleMs: {
     default: 10_000,

@@ -46,6 +46,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
     [reports, closed, transfers] = [[], [], new Map<string, number>()];
     sender = new SnapshotSender({
       bandwidth: new Bandwidth(1e12),
+      isQuiet: () => false,
       idleMs: IDLE_MS,
       openSnapshot: async () => {
         const reader = await store.openSnapshot();

@@ -44,11 +44,13 @@ interface OnTheWay {
   readonly message: SnapshotMessage;
 }
 
-/** Without rests; counts how often it is told to hurry. */
+/** Without rests; counts how often it is asked for one, and told to hurry. */
 class CountingThrottle extends CpuThrottle {
   hurried = 0;
+  asked = 0;
 
   override pauseMs(): number {
+    this.asked += 1;
     return 0;
   }
 
@@ -70,6 +72,7 @@ class Link {
   readonly announcements: InstallSnapshot[] = [];
   readonly received: ReceivedSnapshot[] = [];
   opened = 0;
+  isQuiet = { sender: false, receiver: false };
   hasRoom: (bytes: number) => boolean = () => true;
   expects = (from: ServerId, ofTerm: number): boolean => from === LEADER && ofTerm === TERM;
   /** Returns what arrives; null loses it. */
@@ -83,6 +86,7 @@ class Link {
   private constructor() {
     const options = {
       bandwidth: new Bandwidth(1e12),
+      isQuiet: () => this.isQuiet.sender,
       idleMs: NEVER_IDLE_MS,
       openSnapshot: () => {
         this.opened += 1;
@@ -128,6 +132,7 @@ class Link {
       expects: (from, ofTerm) => this.expects(from, ofTerm),
       hasRoom: (bytes) => this.hasRoom(bytes),
       cpuThrottle: this.cpuThrottle,
+      isQuiet: () => this.isQuiet.receiver,
       send: (to, message) => this.carry(to, { group: GROUP, ...message }),
       onReceived: (received) => this.received.push(received),
       logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),
@@ -488,6 +493,30 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(link.cpuThrottle.hurried)
       .to.be.at.least(Math.floor(chunks / 25) - 1)
       .and.below(chunks / 2);
+  });
+
+  for (const [sender, receiver] of [
+    [true, true],
+    [true, false],
+    [false, true],
+  ] as const) {
+    it(`is throttled unless both ends are without clients (sender: ${sender}, receiver: ${receiver})`, async () => {
+      link.isQuiet = { sender, receiver };
+      link.announce();
+      await link.installs();
+      expect(link.cpuThrottle.asked === 0).to.equal(sender && receiver);
+    });
+  }
+
+  it("is throttled again once the sender has clients", async () => {
+    link.isQuiet = { sender: true, receiver: true };
+    link.onWay = ({ message }) => {
+      if (message.kind === "chunk") link.isQuiet.sender = false;
+      return message;
+    };
+    link.announce();
+    await link.installs();
+    expect(link.cpuThrottle.asked).to.be.above(0);
   });
 
   it("stops with the leadership", async () => {

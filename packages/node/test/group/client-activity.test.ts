@@ -1,0 +1,38 @@
+import { expect } from "chai";
+import { ClientActivity } from "../../dist/group/client-activity.js";
+
+describe("The activity of clients", () => {
+  let [appliedIndex, nowMs] = [0, 0];
+  let activity: ClientActivity;
+  beforeEach(() => {
+    [appliedIndex, nowMs] = [0, 0];
+    activity = new ClientActivity({ appliedIndex: () => appliedIndex, nowMs: () => nowMs });
+  });
+
+  /** Lets three seconds pass with a read at the given interval, and returns whether the last second was quiet. */
+  function quietWithReadsEvery(intervalMs: number): boolean[] {
+    const answers = new Set<boolean>();
+    for (const endMs = nowMs + 3_000; nowMs < endMs; nowMs += intervalMs) {
+      activity.noteRead();
+      const isQuiet = activity.isQuiet();
+      if (endMs - nowMs <= 1_000) answers.add(isQuiet);
+    }
+    return [...answers];
+  }
+
+  it("lasts for a second after a write", () => {
+    expect(activity.isQuiet()).to.equal(true);
+    appliedIndex += 1;
+    activity.tick(nowMs);
+    nowMs = 999;
+    expect(activity.isQuiet()).to.equal(false);
+    nowMs = 1_000;
+    expect(activity.isQuiet()).to.equal(true);
+  });
+
+  it("includes steady reads, but not the few of health probes", () => {
+    expect(quietWithReadsEvery(200)).to.deep.equal([true]);
+    expect(quietWithReadsEvery(50)).to.deep.equal([false]);
+    expect(quietWithReadsEvery(200)).to.deep.equal([true]);
+  });
+});
