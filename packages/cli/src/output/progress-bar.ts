@@ -6,7 +6,7 @@ const require = createRequire(import.meta.url);
 
 export interface ProgressBarOptions {
   readonly shownFrom: number;
-  /** Returns the bar's template, in which {bar}, {percentage} and {value} are substituted. */
+  /** Returns the bar's template, in which {bar}, {percentage}, {value} and {left} are substituted. */
   readonly format: (total: number) => string;
 }
 
@@ -22,7 +22,7 @@ export class ProgressBar {
     this.#options = options;
   }
 
-  at(done: number, total: number): void {
+  at(done: number, total: number, left = ""): void {
     const err = this.#err;
     if (this.#bar === null) {
       if (total < this.#options.shownFrom || err?.isTTY !== true) return;
@@ -31,9 +31,9 @@ export class ProgressBar {
         { format: this.#options.format(total), stream: err, clearOnComplete: true },
         Presets.shades_classic,
       );
-      this.#bar.start(total, 0);
+      this.#bar.start(total, 0, { left });
     }
-    this.#bar.update(done);
+    this.#bar.update(done, { left });
   }
 
   end(): void {

@@ -15,15 +15,27 @@ export function throttled(tell: (line: string) => void): (line: string) => void 
   };
 }
 
+/** The rate of less than this time says too little about the rest. */
+const RATE_FROM_MS = 1_000;
+
+/** Returns a suffix such as `, about 40s left`, given that `done` took `tookMs`. It is empty while that is unknown. */
+export function timeLeft({ done, left, tookMs }: Record<"done" | "left" | "tookMs", number>): string {
+  if (tookMs < RATE_FROM_MS || done <= 0 || left <= 0) return "";
+  const seconds = Math.ceil((tookMs * left) / done / 1_000);
+  return `, about ${seconds < 120 ? `${seconds}s` : `${Math.round(seconds / 60)}m`} left`;
+}
+
 export class Progress {
   readonly #err: Output["err"];
-  readonly #line: (percent: number) => string;
+  readonly #line: (percent: number, left: string) => string;
   readonly #tell: (line: string) => void;
   readonly #bar: ProgressBar;
+  /** The rate is measured from the first report, because other work may precede it. */
+  #first: { readonly done: number; readonly atMs: number } | null = null;
 
   constructor(
     err: Output["err"],
-    options: ProgressBarOptions & { readonly line: (percent: number) => string },
+    options: ProgressBarOptions & { readonly line: (percent: number, left: string) => string },
   ) {
     this.#err = err;
     this.#line = options.line;
@@ -32,9 +44,12 @@ export class Progress {
   }
 
   at(done: number, total: number): void {
-    this.#bar.at(done, total);
+    const nowMs = performance.now();
+    const first = (this.#first ??= { done, atMs: nowMs });
+    const left = timeLeft({ done: done - first.done, left: total - done, tookMs: nowMs - first.atMs });
+    this.#bar.at(done, total, left);
     if (this.#err.isTTY === true) return;
-    this.#tell(this.#line(total === 0 ? 100 : Math.floor((100 * done) / total)));
+    this.#tell(this.#line(total === 0 ? 100 : Math.floor((100 * done) / total), left));
   }
 
   end(): void {
@@ -48,7 +63,28 @@ const SHOWN_FROM_BYTES = 64 * MIB;
 export function bytesProgress(context: Output, doing: string): Progress {
   return new Progress(context.err, {
     shownFrom: SHOWN_FROM_BYTES,
-    format: (total) => `${doing} {bar} {percentage}% of ${Math.round(total / MIB)} MiB`,
-    line: (percent) => `${doing}: ${percent}%`,
+    format: (total) => `${doing} {bar} {percentage}% of ${Math.round(total / MIB)} MiB{left}`,
+    line: (percent, left) => `${doing}: ${percent}%${left}`,
   });
+}
+
+/** Like `bytesProgress`, for a download whose size is only estimated, or unknown if `estimate` is not positive. */
+export function downloadProgress(
+  context: Output,
+  doing: string,
+  estimate: number,
+): { readonly at: (bytes: number) => void; readonly end: () => void } {
+  const progress = bytesProgress(context, doing);
+  const tell = throttled((line) => void context.err.write(`${line}\n`));
+  return {
+    at: (bytes) => {
+      if (bytes < estimate) progress.at(bytes, estimate);
+      else {
+        // Beyond the estimate, only the amount is true.
+        progress.end();
+        tell(`${doing}: ${Math.round(bytes / MIB)} MiB so far`);
+      }
+    },
+    end: () => progress.end(),
+  };
 }

@@ -16,6 +16,7 @@ import { Reached } from "./reached.js";
 import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
 import { sendSaved } from "./snapshot-response.js";
+import { announceSize } from "./snapshot-size.js";
 import { setHistoryLimit } from "./history-route.js";
 
 const READY_MS = 1_000;
@@ -247,8 +248,11 @@ async function snapshot(
     return;
   }
   let denial: RequestRefusal | null = null;
-  const whyNot = async () =>
-    (denial = await httpSnapshotRefusal(request, options.authority, options.options));
+  const whyNot = async () => {
+    denial = await httpSnapshotRefusal(request, options.authority, options.options);
+    if (denial === null) await announceSize(response, options.serving()?.store ?? null);
+    return denial;
+  };
   const { snapshotIdleMs } = options.options;
   // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
   const withStamps = url.searchParams.get("stamps") === "true";

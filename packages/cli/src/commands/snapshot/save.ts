@@ -14,7 +14,7 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { endpointsOfOneCluster, readNodeRows } from "../../connect/node-table.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
-import { Progress } from "../../output/progress-lines.js";
+import { downloadProgress } from "../../output/progress-lines.js";
 import { snapshotTarget } from "./target.js";
 import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
 import type { Login, LoginArguments } from "../../connect/login.js";
@@ -157,26 +157,13 @@ async function receive(
   { address, check, timeoutMs, write }: Download,
 ): Promise<Received> {
   const { SnapshotFileParser } = await import("@raftkv/node");
-  const progress = new Progress(context.err, {
-    shownFrom: 10_000,
-    format: () => "saving {bar} {percentage}%",
-    line: (percent) => `saving: ${percent}%`,
-  });
-  // A snapshot contains the history in revision order, followed by the keys. Each revision and each key counts as one
-  // step of progress, so the total is `head.revision + head.keys`.
-  let [revision, keys] = [0, 0];
-  const parser: SnapshotFileParser = new SnapshotFileParser("the received snapshot", {
-    record: (key) => {
-      if (key[0] === CHANGE) revision = key.readUIntBE(3, 6);
-      else if (key[0] === LATEST) keys += 1;
-    },
-    chunk: () => {
-      const { head } = parser;
-      if (head === null) return;
-      const seen = keys > 0 ? head.revision : revision;
-      progress.at(Math.min(seen + keys, head.revision + head.keys), head.revision + head.keys);
-    },
-  });
+  // Earlier releases send no estimate.
+  const progress = downloadProgress(
+    context,
+    "saving",
+    Number(response.headers["raftkv-estimated-bytes"] ?? 0),
+  );
+  const parser = new SnapshotFileParser("the received snapshot");
   const expectData = (): NodeJS.Timeout =>
     setTimeout(() => response.destroy(new Error(`no data for ${timeoutMs} ms`)), timeoutMs);
   let silence = expectData();
@@ -188,6 +175,7 @@ async function receive(
       clearTimeout(silence);
       parser.push(piece);
       bytes += piece.length;
+      progress.at(bytes);
       held.push(piece);
       if (parser.about !== null) {
         check(parser);
@@ -204,10 +192,6 @@ async function receive(
   }
   return { parser, bytes };
 }
-
-/** The key prefixes of the two record types that measure progress (docs/internals/storage-format.md). */
-const CHANGE = 0x48;
-const LATEST = 0x4c;
 
 function failure(error: NodeJS.ErrnoException, address: string): Error {
   if (error.code === "SNAPSHOT_DAMAGED")

@@ -12,6 +12,9 @@ import { saysQuiet } from "./sender.js";
 const FETCH_AGAIN_MS = 500;
 /** The CPU throttle is loosened at this interval, so that a transfer finishes even on a busy machine. */
 const HURRY_MS = 15_000;
+/** A long transfer logs how far it is at this interval. */
+const TELL_MS = 10_000;
+const MIB = 1024 * 1024;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
 /** The most chunks queued for the disk. No sender's window is this large. Excess chunks are dropped and refetched. */
@@ -51,6 +54,8 @@ interface Incoming {
   /** The number of disk operations for this stream that are queued or running. */
   unfinished: number;
   hurriedMs: number;
+  toldMs: number;
+  bytes: number;
   /** Whether the sender has said, since its last chunk, that no clients are active. */
   isSenderQuiet: boolean;
 }
@@ -183,6 +188,8 @@ export class SnapshotReceiver {
       queued: 0,
       unfinished: 0,
       hurriedMs: nowMs,
+      toldMs: nowMs,
+      bytes: 0,
       isSenderQuiet: false,
     };
     this.#incoming = incoming;
@@ -218,6 +225,7 @@ export class SnapshotReceiver {
         throw new Error("the disk has no room for the whole snapshot");
       }
       await writer.add(message.bytes);
+      this.#tell(incoming, message.bytes.length, nowMs);
       if (nowMs - incoming.hurriedMs >= HURRY_MS) {
         incoming.hurriedMs = nowMs;
         this.#options.cpuThrottle.hurry();
@@ -230,6 +238,17 @@ export class SnapshotReceiver {
       this.#acknowledge(incoming, writer);
       if (writer.complete) await this.#finish(incoming, writer);
     });
+  }
+
+  #tell(incoming: Incoming, addedBytes: number, nowMs: number): void {
+    incoming.bytes += addedBytes;
+    if (nowMs - incoming.toldMs < TELL_MS) return;
+    incoming.toldMs = nowMs;
+    const { base, bytes } = incoming;
+    this.#options.logger.info(
+      { index: base.index, bytes },
+      `${Math.round(bytes / MIB)} MiB of the snapshot of index ${base.index} have arrived so far`,
+    );
   }
 
   #acknowledge({ transfer, wanted }: Incoming, { next }: SnapshotWriter): void {

@@ -115,6 +115,24 @@ describe("snapshots that are saved (C7)", () => {
     },
   );
 
+  it("announce about their size, which includes the history", async () => {
+    const nodes = await planCluster({ nodes: 1, settings: { snapshotBytesPerSecond: "auto" } });
+    try {
+      await nodes.start();
+      const endpoint = nodes.endpoint("n1");
+      const client = await RawClient.greeted(endpoint);
+      for (let id = 1; id <= 20; id += 1)
+        await client.one(putRequest(id, 0, Buffer.from("k"), Buffer.alloc(64 * 1024, id), 0, false));
+      client.close();
+      await (await fetch(`http://${endpoint}/v1/admin/checkpoint`, { method: "POST" })).text();
+      const response = await fetch(`http://${endpoint}/v1/snapshot`);
+      const { byteLength } = await response.arrayBuffer();
+      expect(Number(response.headers.get("raftkv-estimated-bytes")) / byteLength).to.be.within(0.9, 1.1);
+    } finally {
+      await nodes.close();
+    }
+  });
+
   it("are as many at one time as --max-snapshot-saves says, each of which keeps memory and disk; another is told so", async () => {
     const nodes = await planCluster({
       nodes: 1,
