@@ -36,6 +36,7 @@ export class Node implements RunningNode {
   readonly #frontend: Assembly["frontend"];
   readonly #timings: Timings;
   readonly #parts: Assembly;
+  readonly #isEmbedded: boolean;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
   #ticker: Ticker | null = null;
@@ -49,6 +50,7 @@ export class Node implements RunningNode {
     this.#logger = logger;
     this.#log = log;
     this.#timings = timings;
+    this.#isEmbedded = parts.isEmbedded === true;
     this.ended = this.#end.promise;
     this.#clusterFile = new ClusterFile(options, (message) => logger.warn(message));
     const assembly = assemble(
@@ -177,6 +179,7 @@ export class Node implements RunningNode {
       id: FIRST_GROUP,
       options: this.#options,
       record: this.#formation.record,
+      isEmbedded: this.#isEmbedded,
       log: this.#log,
       logger: this.#logger,
       timings: this.#timings,

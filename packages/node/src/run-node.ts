@@ -43,11 +43,13 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
   // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
   const abandoned = parent === undefined ? [] : [parent.stop];
   const mayHaveCluster = process.env[NEW_CLUSTER_VARIABLE] !== "1";
-  const node = await Promise.race([startNode(options, parts, mayHaveCluster), crash, ...abandoned]).catch(
-    (error: unknown) => {
-      throw withRemedy(error, options);
-    },
-  );
+  const node = await Promise.race([
+    startNode(options, { ...parts, isEmbedded: parent !== undefined }, mayHaveCluster),
+    crash,
+    ...abandoned,
+  ]).catch((error: unknown) => {
+    throw withRemedy(error, options);
+  });
   if (node === undefined) process.exit(0);
   tuneCompiler(() => node.requestsServed);
   const stop = parent?.stop ?? signalled();

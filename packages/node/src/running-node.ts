@@ -32,6 +32,8 @@ export interface NodeParts {
   readonly statfs?: (path: string) => Promise<FileSystemSpace>;
   /** Factories of the protocols to serve on the client address. Each is called before the node listens. */
   readonly protocols?: readonly ((service: Service) => Protocol)[];
+  /** @internal Whether the node runs beside a service that has started it. */
+  readonly isEmbedded?: boolean;
   /** @deprecated Use `protocols`. */
   readonly lendTo?: (node: Service) => Borrower;
 }

@@ -6,6 +6,8 @@ const PROBES_MAX = 10;
 export interface ClientActivityOptions {
   readonly appliedIndex: () => number;
   readonly nowMs: () => number;
+  /** An embedded node shares its machine with a service, whose work it cannot see. */
+  readonly isEmbedded?: boolean;
 }
 
 /**
@@ -28,6 +30,11 @@ export class ClientActivity {
     this.#reads += 1;
   }
 
+  /** A client that waits for one long read at a time makes few, but is active. */
+  noteLongRead(): void {
+    this.#reads += PROBES_MAX + 1;
+  }
+
   /** Call this regularly, so that old requests are not taken for recent ones. */
   tick(nowMs: number): void {
     const appliedIndex = this.#options.appliedIndex();
@@ -41,6 +48,6 @@ export class ClientActivity {
   isQuiet(): boolean {
     const nowMs = this.#options.nowMs();
     this.tick(nowMs);
-    return nowMs - this.#activeMs >= ACTIVE_MS;
+    return this.#options.isEmbedded !== true && nowMs - this.#activeMs >= ACTIVE_MS;
   }
 }

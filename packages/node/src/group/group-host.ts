@@ -13,6 +13,7 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly id: GroupId;
   readonly options: NodeOptions;
   readonly record: NodeRecord;
+  readonly isEmbedded: boolean;
   readonly log: LogWriter;
   readonly timings: Timings;
   readonly space: SpaceForEntries;

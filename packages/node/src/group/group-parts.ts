@@ -119,6 +119,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const cpuThrottle = new CpuThrottle();
   const activity = new ClientActivity({
     appliedIndex: (): number => applier.appliedIndex,
+    isEmbedded: host.isEmbedded,
     nowMs: () => performance.now(),
   });
   const data =

@@ -10,6 +10,7 @@ import type {
 import type { LogIndex, RaftEvent, RaftStatus, ServerId, StorageWrite, Term } from "raft-ts";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { carryOut } from "./carry-out.js";
+import type { ClientActivity } from "./client-activity.js";
 import type { GroupHost } from "./group-host.js";
 import { assembleGroup } from "./group-parts.js";
 import type { GroupParts, RecoveredGroup } from "./group-parts.js";
@@ -38,6 +39,7 @@ export class Group {
   readonly members: Members;
   readonly time: LeaderCalendar;
   readonly history: HistoryMonitor;
+  readonly activity: ClientActivity;
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
   readonly healing: Healing | null;
@@ -65,6 +67,7 @@ export class Group {
     this.members = this.#parts.members;
     this.time = this.#parts.time;
     this.history = this.#parts.history;
+    this.activity = this.#parts.activity;
     this.data = this.#parts.data;
     this.healing = this.#parts.healing;
   }
@@ -183,7 +186,6 @@ export class Group {
   /** Notes that a client is about to read this replica. For a while, committed entries are then applied at once. */
   willRead(): void {
     this.#parts.readers.noteRead();
-    this.#parts.activity.noteRead();
     this.#parts.applier.hurry();
   }
 

@@ -30,6 +30,13 @@ describe("The activity of clients", () => {
     expect(activity.isQuiet()).to.equal(true);
   });
 
+  it("includes a single long read, and never ends in an embedded node", () => {
+    activity.noteLongRead();
+    expect(activity.isQuiet()).to.equal(false);
+    const embedded = new ClientActivity({ appliedIndex: () => 0, nowMs: () => 5_000, isEmbedded: true });
+    expect(embedded.isQuiet()).to.equal(false);
+  });
+
   it("includes steady reads, but not the few of health probes", () => {
     expect(quietWithReadsEvery(200)).to.deep.equal([true]);
     expect(quietWithReadsEvery(50)).to.deep.equal([false]);

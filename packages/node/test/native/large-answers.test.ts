@@ -100,7 +100,11 @@ describe("reads with large answers (C5, C7)", () => {
       limits: { frameRequests: 100 },
       requestTimeoutMs: 30_000,
       serving: () => ({
-        group: { hasData: true, willRead: () => undefined },
+        group: {
+          hasData: true,
+          activity: { noteRead: () => undefined, noteLongRead: () => undefined },
+          willRead: () => undefined,
+        },
         store,
         data: { replica: { machine: { users: { enabled: false } } } },
       }),
@@ -148,7 +152,11 @@ describe("reads with large answers (C5, C7)", () => {
       limits: { frameRequests: 100, rangeEntries: 10, frameBytes: 1_000_000 },
       requestTimeoutMs: 600_000,
       serving: () => ({
-        group: { hasData: true, willRead: () => undefined },
+        group: {
+          hasData: true,
+          activity: { noteRead: () => undefined, noteLongRead: () => undefined },
+          willRead: () => undefined,
+        },
         store,
         data: { replica: { machine: { users: { enabled: false } } } },
       }),

@@ -92,6 +92,7 @@ class Scene {
       leads: true,
       logTimeMs: 1,
       leader: null,
+      activity: { noteRead: () => undefined, noteLongRead: () => undefined },
       willRead: () => undefined,
       read: (request: ReadRequest) => this.#grant(request, "lease"),
       readByMajority: (request: ReadRequest) => {

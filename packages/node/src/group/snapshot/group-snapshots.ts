@@ -73,7 +73,8 @@ export class GroupSnapshots {
       options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
     const sending = {
       bandwidth: this.#bandwidth,
-      isQuiet,
+      // Only the leader learns of the linearizable reads at every member.
+      isQuiet: () => raft.isLeader && isQuiet(),
       idleMs,
       openSnapshot: () => replica.openSnapshot(),
       baseAt: (index: LogIndex) => raft.baseAt(index),

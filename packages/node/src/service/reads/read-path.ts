@@ -111,6 +111,8 @@ export class ReadPath {
   serve(read: PathRead, reader: Reader, beganMs: number, expiresAtMs: number): void {
     if (!read.isLarge) this.#smallReads += 1;
     const group = this.#options.serving()?.group;
+    if (read.isLarge) group?.activity.noteLongRead();
+    else group?.activity.noteRead();
     const attempt = new Attempt(this.#options, this.#proceed, read, reader, beganMs, expiresAtMs);
     if (group === undefined || !group.hasData) attempt.refused();
     else if (read.linearizable) group.read(attempt);
