@@ -121,6 +121,14 @@ export class Dispatcher implements SessionTransport {
         this.#refused(request, reply, connection);
         continue;
       }
+      // A login that failed during an election is repeated at the next refusal, which `whoami` never gets.
+      if (reply.op === Op.login && reply.enabled && reply.user === null && this.#logins !== null) {
+        connection.inFlight.delete(request.id);
+        request.connection = null;
+        request.refusals += 1;
+        void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
+        continue;
+      }
       const result = request.call.resultOf(reply, connection);
       if (result === undefined) {
         connection.fail(new ProtocolError(`request ${request.id} was answered as operation ${reply.op}`));

@@ -73,6 +73,14 @@ describe("a client with a login", () => {
     expect(await codeOf(fixed.put("changing/a", ""))).to.equal("LOGIN_FAILED");
   });
 
+  it("logs in again for whoami, if its connection has no login", async () => {
+    await root.auth.disable();
+    const client = await as("forgotten", "secret");
+    await addUser("forgotten", "secret");
+    await root.auth.enable();
+    expect(await client.auth.whoami()).to.equal("forgotten");
+  });
+
   it("is refused other keys, and its watch ends with the permission", async () => {
     await addUser("narrow", "secret");
     const client = await as("narrow", "secret");
