@@ -12,7 +12,7 @@ export interface Expected {
   readonly hashes: Readonly<Record<string, string>>;
   readonly streams: unknown;
   readonly logins: unknown;
-  /** What `backup changes --json` printed. */
+  /** These are the lines that `backup changes --json` printed. */
   readonly changes: readonly object[];
 }
 

@@ -183,7 +183,7 @@ export class Backup {
     } catch (error) {
       // A failure ends the shipping and the snapshots, until a later listing is adopted.
       this.#shipper = null;
-      // What this member listed as a follower is another history, which restores none of its changes (B6).
+      // The view describes another history, so it must not count as restoring this member's changes (B6).
       if ((error as BackupError).code === "BACKUP_DIVERGED" && this.#view !== null) {
         this.#view = null;
         this.#backlog.setBack();
