@@ -10,8 +10,10 @@ import type { RequestRefusal } from "../base/refusals.js";
 import { notLeader, overloaded, rejected } from "../base/refusals.js";
 import type { Authority } from "../auth/authority.js";
 import { ANONYMOUS, Login } from "../auth/login.js";
+import { storedName } from "../auth/names.js";
 import { accessLevelFor } from "../auth/needs.js";
 import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../auth/refusals.js";
+import { claimedNumber } from "../auth/tickets.js";
 
 export interface AuthServiceOptions {
   readonly authority: Authority;
@@ -29,7 +31,10 @@ export class AuthService {
     this.#options = options;
   }
 
-  /** A failed login leaves the connection's current login unchanged. */
+  /**
+   * A failed login leaves the connection's current login unchanged, unless that came from another user's certificate.
+   * Clients send requests after a login that failed for a passing reason, and those must not run as that user (A5).
+   */
   login(request: LoginRequest, requester: Requester): void {
     const { authority, onFailed } = this.#options;
     const { requestId } = request;
@@ -38,7 +43,9 @@ export class AuthService {
       return;
     }
     this.#loggingIn.add(requester);
-    this.#prove(request.proof, requester.login ?? ANONYMOUS, this.#isWanted(request, requester))
+    const base = requester.login ?? ANONYMOUS;
+    if (this.#overridesCertificate(request.proof, base)) requester.login = new Login(base.address, 0);
+    this.#prove(request.proof, base, this.#isWanted(request, requester))
       .then((login) => {
         this.#loggingIn.delete(requester);
         if (!(login instanceof Login)) return requester.refused(requestId, login);
@@ -106,6 +113,12 @@ export class AuthService {
       const refused = (): void => requester.refused(requestId, notLeader(now.group.leader));
       now.group.read({ expiresAtMs: expiryOf(deadlineMs, this.#options), granted: authorize, refused });
     }
+  }
+
+  #overridesCertificate(proof: LoginProof, login: Login): boolean {
+    if (typeof login.proof !== "string" || proof.kind === "connection") return false;
+    if (proof.kind === "password") return storedName(proof.name) !== login.proof;
+    return claimedNumber(proof.ticket) !== login.numberIn(this.#options.authority.users());
   }
 
   async #prove(proof: LoginProof, base: Login, isWanted: () => boolean): Promise<Login | RequestRefusal> {

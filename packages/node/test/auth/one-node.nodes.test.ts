@@ -6,6 +6,7 @@ import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { forceNewCluster, restoreSnapshot } from "@raftkv/node";
 import { Op, putRequest, sessionOpenRequest } from "@raftkv/protocol";
+import type { LoginProof } from "@raftkv/protocol";
 import { CLIENT_MUTUAL_TLS, clientTls, getSecurely } from "../support/certificates.js";
 import { RawClient } from "../support/raw-client.js";
 import { KEY, REQUESTS } from "./requests.js";
@@ -50,20 +51,52 @@ describe("users in the life of a cluster", () => {
     });
   });
 
-  it("a certificate is the user of its common name, who has no password", async () => {
-    expect(outcome(await logIn(root, { kind: "password", name: CERTIFIED, password: Buffer.of() }))).to.equal(
-      "LOGIN_FAILED",
-    );
+  const withCertificates = async (test: () => Promise<void>): Promise<void> => {
     const plain = nodes.option("n1");
     await nodes.stop("n1");
     const secure = await planCluster({ nodes: 1, settings: CLIENT_MUTUAL_TLS });
     await nodes.launch("n1", { ...plain, clientCertificates: secure.option("n1").clientCertificates });
     await nodes.settled();
-    const statusAs = async (name: string): Promise<number> =>
-      (await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls(name))).status;
-    expect([await statusAs("client"), await statusAs("server")]).to.deep.equal([200, 401]);
+    await test();
     await nodes.stop("n1");
     await start(plain);
+  };
+
+  it("a certificate is the user of its common name, who has no password", async () => {
+    expect(outcome(await logIn(root, { kind: "password", name: CERTIFIED, password: Buffer.of() }))).to.equal(
+      "LOGIN_FAILED",
+    );
+    await withCertificates(async () => {
+      const statusAs = async (name: string): Promise<number> =>
+        (await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls(name))).status;
+      expect([await statusAs("client"), await statusAs("server")]).to.deep.equal([200, 401]);
+    });
+  });
+
+  it("A5: a connection whose login as one user failed does not act as its certificate's user", async () => {
+    const reply = await logIn(root, { kind: "connection" });
+    const ticket = (reply.op === Op.login && reply.ticket) || "";
+    const altered = `${ticket.slice(0, -8)}AAAAAAAA`;
+    await withCertificates(async () => {
+      const readAfter = async (proof: LoginProof): Promise<string[]> => {
+        const client = await RawClient.greeted(nodes.endpoint("n1"), clientTls("client"));
+        return [outcome(await logIn(client, proof)), outcome(await client.one(REQUESTS.range))];
+      };
+      const password = Buffer.from("wrong");
+      expect({
+        none: await readAfter({ kind: "connection" }),
+        own: await readAfter({ kind: "password", name: CERTIFIED, password }),
+        password: await readAfter({ kind: "password", name: "root", password }),
+        ticket: await readAfter({ kind: "ticket", ticket: altered }),
+        right: await readAfter({ kind: "ticket", ticket }),
+      }).to.deep.equal({
+        none: ["ok", "ok"],
+        own: ["LOGIN_FAILED", "ok"],
+        password: ["LOGIN_FAILED", "UNAUTHENTICATED"],
+        ticket: ["LOGIN_FAILED", "UNAUTHENTICATED"],
+        right: ["ok", "ok"],
+      });
+    });
   });
 
   it("a restored cluster has the users, but takes no ticket of the original", async () => {

@@ -46,6 +46,10 @@ export const AUTH: readonly Mutant[] = [
     "keys.every((key) => rights.readable.has(key))",
     "keys.length >= 0",
   ]),
+  mutantsIn("native/auth-service.ts", "auth/one-node")("A5", "a failed login leaves the certificate's user", [
+    "requester.login = new Login(base.address, 0);",
+    "requester.login = base;",
+  ]),
   mutantsIn("auth/tickets.ts", "auth/parts")("A5", "a ticket never expires", [
     "nowMs < bytes",
     "0 * nowMs < bytes",

@@ -1,4 +1,5 @@
 import { WebSocket } from "ws";
+import type { ClientOptions } from "ws";
 import { SimulatedWebSocket, runningWorld } from "@raftkv/kit/sim";
 import {
   CLIENT_PATH,
@@ -33,9 +34,12 @@ export class RawClient {
     });
   }
 
-  static async open(endpoint: string): Promise<RawClient> {
+  static async open(endpoint: string, tls: ClientOptions | null = null): Promise<RawClient> {
     const Class = runningWorld() === null ? WebSocket : (SimulatedWebSocket as unknown as typeof WebSocket);
-    const socket = new Class(`ws://${endpoint}${CLIENT_PATH}`, { perMessageDeflate: false });
+    const socket = new Class(`${tls === null ? "ws" : "wss"}://${endpoint}${CLIENT_PATH}`, {
+      perMessageDeflate: false,
+      ...tls,
+    });
     const client = new RawClient(socket);
     await new Promise<void>((resolve, reject) => {
       socket.once("open", () => resolve());
@@ -44,8 +48,8 @@ export class RawClient {
     return client;
   }
 
-  static async greeted(endpoint: string): Promise<RawClient> {
-    const client = await RawClient.open(endpoint);
+  static async greeted(endpoint: string, tls: ClientOptions | null = null): Promise<RawClient> {
+    const client = await RawClient.open(endpoint, tls);
     const answer = await client.hello(null);
     if (!answer.accepted) throw new Error("the node refused");
     return client;
