@@ -28,6 +28,7 @@ export class Channel {
       credentials === null
         ? null
         : new Logins(credentials, timeoutMs, {
+            hasTls: settings.secureDial !== null,
             nextRequestId: () => dispatcher.nextRead(),
             anyConnection: () => finder.connectionFor("serializable"),
           });

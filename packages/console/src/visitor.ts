@@ -34,8 +34,8 @@ export class Visitor {
   static async of(service: Service, request: IncomingMessage, response: ServerResponse): Promise<Visitor> {
     const base = service.auth.ofSocket(request.socket);
     const ticket = request.headers[TICKET_HEADER];
-    const login = typeof ticket === "string" ? await service.auth.ofToken(base, ticket) : null;
-    return new Visitor(service, login ?? base, response);
+    const login = typeof ticket === "string" ? await service.auth.ofToken(base, ticket) : base;
+    return new Visitor(service, login ?? base.anonymous(), response);
   }
 
   get isWaiting(): boolean {

@@ -208,6 +208,8 @@ describeInBrowser("access to the console", () => {
       clientCertificates: [{ origin, cert, key }],
     });
     expect(await callIn(page, "put", newKey("key"))).to.equal("200");
+    const expired = callInit(newKey("other"), { "raftkv-ticket": "expired" });
+    expect((await fetchIn(page, "console/api/put", expired)).text, "A5").to.contain("UNAUTHENTICATED");
     const stranger = await newPage({ ignoreHTTPSErrors: true });
     expect((await stranger.goto(origin))?.status()).to.equal(403);
   });

@@ -17,6 +17,8 @@ const TICKET_WAIT_MS = 1_000;
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
 
 export interface LoginsOwner {
+  /** Whether a connection may present a certificate. */
+  readonly hasTls?: boolean;
   nextRequestId(): number;
   anyConnection(): Connection | null;
 }
@@ -93,11 +95,13 @@ export class Logins {
     const ticket = this.#ticket;
     // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
     if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
-    const byPassword = this.#credentials
-      .password()
-      .then((password) =>
-        this.#ask(connection, { kind: "password", name: this.#credentials.user, password }),
-      );
+    const logInWith = (password: Uint8Array): Promise<LoginReply> =>
+      this.#ask(connection, { kind: "password", name: this.#credentials.user, password });
+    const byPassword = this.#credentials.password().then(logInWith, async (error: unknown) => {
+      // A node that hears of no login takes the connection for its certificate's user, who may be another (A5).
+      if (this.#owner.hasTls === true) await logInWith(new Uint8Array()).catch(() => undefined);
+      throw error;
+    });
     this.#byPassword = byPassword;
     try {
       await byPassword;

@@ -33,4 +33,24 @@ describe("a client's ticket", () => {
       logins.close();
     }
   });
+
+  it("A5: a client with TLS names its user to the node even if it cannot get the password", async () => {
+    const sent: unknown[] = [];
+    const logIn = async (_id: number, request: readonly unknown[]) => {
+      sent.push((request.at(-1) as unknown[])[1]);
+      return { op: Op.login, user: null, ticket: null, ttlMs: 0 };
+    };
+    const failure = Object.assign(new Error("the vault is sealed"), { retryable: false });
+    const credentials = { user: "ann", password: () => Promise.reject(failure) };
+    for (const hasTls of [false, true]) {
+      const logins = new Logins(credentials, 60_000, {
+        hasTls,
+        nextRequestId: () => 2,
+        anyConnection: () => null,
+      });
+      expect(await logins.logIn({ logIn } as unknown as Connection)).to.equal(failure);
+      expect(sent).to.deep.equal(hasTls ? ["ann"] : []);
+      logins.close();
+    }
+  });
 });

@@ -21,6 +21,7 @@ export class Identities {
   readonly #auth: Service["auth"];
   readonly #link: ServiceConnection;
   readonly #byUser = new Map<number, Identity>();
+  #rejected: Identity | null = null;
 
   constructor(node: Service, connection: Connection) {
     const link = node.connect({
@@ -51,13 +52,18 @@ export class Identities {
   }
 
   #ofLogin(login: Login | null): Identity {
-    if (login === null) return { ...this.own, proof: "invalid token" };
+    if (login === null)
+      return (this.#rejected ??= this.#identity(this.own.login.anonymous(), "invalid token"));
     const known = this.#byUser.get(login.proven);
     if (known !== undefined) return known;
     const [oldest] = this.#byUser.keys();
     if (oldest !== undefined && this.#byUser.size >= USERS_MAX) this.#byUser.delete(oldest);
-    const identity = { login, link: this.#link.as(login), proof: "token" } as const;
+    const identity = this.#identity(login, "token");
     this.#byUser.set(login.proven, identity);
     return identity;
+  }
+
+  #identity(login: Login, proof: Identity["proof"]): Identity {
+    return { login, link: this.#link.as(login), proof };
   }
 }

@@ -1,4 +1,6 @@
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@raftkv/etcd";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { Auth, Cluster, Election, GrpcClient, KV, Lease, Lock, Maintenance, Watch } from "@raftkv/etcd";
 import type { Init, Method } from "@raftkv/etcd";
 import { expect } from "chai";
 import { Served, bytes, failureOf, prefix } from "../support/served.js";
@@ -116,6 +118,33 @@ describe("etcd's Auth service", () => {
     for (const watch_id of [0, 1]) expect(await stream.next()).to.include({ watch_id, created: true });
     await call(root, Auth.UserChangePassword, { name: "watcher", password: "another" });
     expect(await failureOf(stream.next())).to.match(/^14: /);
+  });
+});
+
+describe("a client with root's certificate", () => {
+  const pem = (name: string): string =>
+    fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
+  const files = { certFile: pem("server"), keyFile: pem("server-key"), trustedCaFile: pem("ca") };
+  const served = new Served(1, { ...files, clientCertAuth: true });
+
+  it("A5: cannot watch with a token that has ended", async () => {
+    const [ca, cert, key] = ["ca", "client", "client-key"].map((name) => readFileSync(pem(name)));
+    const client = new GrpcClient(`https://${served.cluster.endpoint("n1")}`, { ca, cert, key });
+    try {
+      for (const name of ["root", "raftkv test client"]) {
+        await client.call(Auth.UserAdd, { name, password: "secret" });
+        await client.call(Auth.UserGrantRole, { user: name, role: "root" });
+      }
+      await client.call(Auth.AuthEnable, {});
+      const isCanceled = async (metadata: Record<string, string>): Promise<boolean | undefined> => {
+        const stream = client.open(Watch.Watch, { metadata });
+        stream.send({ create_request: { key: bytes("key") } });
+        return (await stream.next())?.canceled;
+      };
+      expect([await isCanceled({}), await isCanceled({ token: "ended" })]).to.deep.equal([false, true]);
+    } finally {
+      client.close();
+    }
   });
 });
 

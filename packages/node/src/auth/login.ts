@@ -25,6 +25,11 @@ export class Login {
     return this.#certified ?? this.proven;
   }
 
+  /** Returns a login from the same address that names no user. A rejected proof must not leave the certificate's (A5). */
+  anonymous(): Login {
+    return new Login(this.address, 0);
+  }
+
   /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */
   numberIn(users: UsersView | null): number {
     return this.#certified === null ? this.proven : (users?.named(this.#certified)?.number ?? 0);

@@ -26,6 +26,8 @@ export interface AuthServiceOptions {
 export class AuthService {
   readonly #options: AuthServiceOptions;
   readonly #loggingIn = new WeakSet<Requester>();
+  /** The certificate's login of each connection whose other logins have all failed. */
+  readonly #certified = new WeakMap<Requester, Login>();
 
   constructor(options: AuthServiceOptions) {
     this.#options = options;
@@ -43,12 +45,11 @@ export class AuthService {
       return;
     }
     this.#loggingIn.add(requester);
-    const base = requester.login ?? ANONYMOUS;
-    if (this.#overridesCertificate(request.proof, base)) requester.login = new Login(base.address, 0);
-    this.#prove(request.proof, base, this.#isWanted(request, requester))
+    this.#prove(request.proof, this.#begin(request.proof, requester), this.#isWanted(request, requester))
       .then((login) => {
         this.#loggingIn.delete(requester);
         if (!(login instanceof Login)) return requester.refused(requestId, login);
+        if (request.proof.kind !== "connection") this.#certified.delete(requester);
         requester.login = login;
         return requester.answer(loginReply(requestId, authority.resultOf(login)), 0);
       })
@@ -115,10 +116,19 @@ export class AuthService {
     }
   }
 
-  #overridesCertificate(proof: LoginProof, login: Login): boolean {
-    if (typeof login.proof !== "string" || proof.kind === "connection") return false;
-    if (proof.kind === "password") return storedName(proof.name) !== login.proof;
-    return claimedNumber(proof.ticket) !== login.numberIn(this.#options.authority.users());
+  /** Sets the certificate aside if the proof names another user, and returns the login that the attempt starts from. */
+  #begin(proof: LoginProof, requester: Requester): Login {
+    const current = requester.login ?? ANONYMOUS;
+    if (proof.kind === "connection") return current;
+    const base = this.#certified.get(requester) ?? current;
+    if (typeof base.proof !== "string") return base;
+    this.#certified.set(requester, base);
+    const isOwn =
+      proof.kind === "password"
+        ? storedName(proof.name) === base.proof
+        : claimedNumber(proof.ticket) === base.numberIn(this.#options.authority.users());
+    requester.login = isOwn ? base : base.anonymous();
+    return base;
   }
 
   async #prove(proof: LoginProof, base: Login, isWanted: () => boolean): Promise<Login | RequestRefusal> {

@@ -78,9 +78,11 @@ describe("users in the life of a cluster", () => {
     const ticket = (reply.op === Op.login && reply.ticket) || "";
     const altered = `${ticket.slice(0, -8)}AAAAAAAA`;
     await withCertificates(async () => {
-      const readAfter = async (proof: LoginProof): Promise<string[]> => {
+      const readAfter = async (...proofs: LoginProof[]): Promise<string[]> => {
         const client = await RawClient.greeted(nodes.endpoint("n1"), clientTls("client"));
-        return [outcome(await logIn(client, proof)), outcome(await client.one(REQUESTS.range))];
+        let last = "";
+        for (const proof of proofs) last = outcome(await logIn(client, proof));
+        return [last, outcome(await client.one(REQUESTS.range))];
       };
       const password = Buffer.from("wrong");
       expect({
@@ -88,12 +90,19 @@ describe("users in the life of a cluster", () => {
         own: await readAfter({ kind: "password", name: CERTIFIED, password }),
         password: await readAfter({ kind: "password", name: "root", password }),
         ticket: await readAfter({ kind: "ticket", ticket: altered }),
+        renewal: await readAfter({ kind: "ticket", ticket: altered }, { kind: "connection" }),
+        ownLater: await readAfter(
+          { kind: "ticket", ticket: altered },
+          { kind: "password", name: CERTIFIED, password },
+        ),
         right: await readAfter({ kind: "ticket", ticket }),
       }).to.deep.equal({
         none: ["ok", "ok"],
         own: ["LOGIN_FAILED", "ok"],
         password: ["LOGIN_FAILED", "UNAUTHENTICATED"],
         ticket: ["LOGIN_FAILED", "UNAUTHENTICATED"],
+        renewal: ["ok", "UNAUTHENTICATED"],
+        ownLater: ["LOGIN_FAILED", "ok"],
         right: ["ok", "ok"],
       });
     });

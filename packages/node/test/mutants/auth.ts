@@ -47,8 +47,8 @@ export const AUTH: readonly Mutant[] = [
     "keys.length >= 0",
   ]),
   mutantsIn("native/auth-service.ts", "auth/one-node")("A5", "a failed login leaves the certificate's user", [
-    "requester.login = new Login(base.address, 0);",
-    "requester.login = base;",
+    "isOwn ? base : base.anonymous()",
+    "isOwn ? base : base",
   ]),
   mutantsIn("auth/tickets.ts", "auth/parts")("A5", "a ticket never expires", [
     "nowMs < bytes",

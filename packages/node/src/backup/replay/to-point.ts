@@ -50,7 +50,8 @@ export async function replayTo(
     if (replay === undefined) continue;
     try {
       const timeMs = await advance({ folder, backup, replay, snapshot, damage, onBytes }, point);
-      for (const { message } of damage) work.onWarning(`${message}; other objects have made up for it`);
+      for (const message of new Set(damage.map((error) => error.message)))
+        work.onWarning(`${message}; other objects have made up for it`);
       return { replay, timeMs };
     } catch (error) {
       await replay.close();
