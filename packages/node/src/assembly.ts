@@ -12,6 +12,7 @@ import { httpRoutes } from "./http/http-routes.js";
 import type { Logger } from "./log-lines/logger.js";
 import { ClientTraffic } from "./metrics/client-traffic.js";
 import { createMetrics } from "./metrics/metrics.js";
+import { idleSpaceCheckMs } from "./settings/quiet.js";
 import type { Ticker } from "./pace/ticker.js";
 import { Formation } from "./peer/formation.js";
 import { PeerTransport } from "./peer/transport.js";
@@ -85,6 +86,7 @@ export function assemble(
     segmentBytes: segmentBytes(options),
     reserveBytes: options.spaceReserveBytes,
     checkIntervalMs: options.spaceCheckMs,
+    idleIntervalMs: idleSpaceCheckMs(options),
     inflightBytes: () => Math.max(frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
     logger,
     onFull: () => frontend.admission.spaceLost(),

@@ -187,6 +187,7 @@ export class Node implements RunningNode {
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),
+      quietMsOf: (server) => this.#formation.quietMsOf(server),
       hintOf: (server, term) => this.#formation.hintOf(server, term),
       places: this.#formation,
       onConfiguration: (configuration, index, isCommitted) =>

@@ -10,6 +10,8 @@ export interface DiskSpaceOptions {
   readonly segmentBytes: number;
   readonly reserveBytes: number;
   readonly checkIntervalMs: number;
+  /** The interval while the node writes nothing and has space to spare. Defaults to `checkIntervalMs`. */
+  readonly idleIntervalMs?: number;
   /** Returns the bytes of accepted writes that have not reached the disk yet. */
   readonly inflightBytes: () => number;
   readonly logger: Logger;
@@ -73,6 +75,8 @@ export class DiskSpace {
   #warnedOfFailure = false;
   #warnedOfGuess = false;
   #timer: Periodic | null = null;
+  #isIdle = false;
+  #hasWritten = false;
 
   constructor(options: DiskSpaceOptions) {
     this.#options = options;
@@ -82,7 +86,7 @@ export class DiskSpace {
   /** Resolves after the first check, and keeps checking until `close`. */
   async watch(): Promise<void> {
     await this.#check();
-    this.#timer = new Periodic(() => void this.#check(), this.#options.checkIntervalMs);
+    this.#checkEvery(false);
   }
 
   get freeBytes(): number {
@@ -111,6 +115,8 @@ export class DiskSpace {
 
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
+    this.#hasWritten = true;
+    if (this.#isIdle) this.#checkEvery(false);
     const { admit, append } = this.#thresholds;
     // Check at once if the estimated free space falls below the next threshold: first `admit`, then `append`.
     const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
@@ -118,8 +124,23 @@ export class DiskSpace {
   }
 
   close(): void {
+    this.#isIdle = false;
     this.#timer?.stop();
   }
+
+  #checkEvery(isIdle: boolean): void {
+    const { checkIntervalMs, idleIntervalMs = checkIntervalMs } = this.#options;
+    this.#isIdle = isIdle;
+    this.#timer?.stop();
+    this.#timer = new Periodic(this.#due, isIdle ? idleIntervalMs : checkIntervalMs);
+  }
+
+  readonly #due = (): void => {
+    const isIdle = !this.#hasWritten && this.#hasSpare;
+    this.#hasWritten = false;
+    if (isIdle !== this.#isIdle) this.#checkEvery(isIdle);
+    void this.#check();
+  };
 
   async #check(): Promise<void> {
     if (this.#isChecking) return;

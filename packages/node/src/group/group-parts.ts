@@ -24,7 +24,7 @@ import { monotonicMicros } from "./monotonic-clock.js";
 import { Outgoing } from "./outgoing/outgoing.js";
 import { PendingReads } from "./reads/pending-reads.js";
 import { UnappliedEntries } from "./reads/unapplied-entries.js";
-import type { Pace } from "./raft-options.js";
+import type { Pace, Quiet } from "./raft-options.js";
 import { Applier } from "./replica/applier.js";
 import type { ApplierOptions, Applies } from "./replica/applier.js";
 import { PART_LIMITS } from "./replica/checked-part.js";
@@ -72,6 +72,7 @@ export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"
 export interface GroupParts {
   readonly raft: Raft<LogProposal>;
   readonly pace: Pace;
+  readonly quiet: Quiet;
   readonly leadership: Leadership;
   readonly duties: LeaderDuties;
   readonly time: LeaderCalendar;
@@ -205,6 +206,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   return {
     raft,
     pace,
+    quiet: { msOf: host.quietMsOf, hasWorkWithin: (ms) => !activity.isQuiet() || duties.isDueWithin(ms) },
     leadership,
     duties,
     time,

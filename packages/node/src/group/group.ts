@@ -130,7 +130,7 @@ export class Group {
     const { duties, reads, writes } = this.#parts;
     const isBusy =
       writes.size > 0 || reads.size > 0 || duties.isScanning || this.healing?.isUnderWay === true;
-    return isBusy ? 1 : idleTicksOf(this.status, this.pace);
+    return isBusy ? 1 : idleTicksOf(this.status, this.pace, this.#parts.quiet);
   }
 
   get pace(): Pace {

@@ -173,6 +173,11 @@ export class LeaderDuties {
     return proposal;
   }
 
+  /** Returns whether a lease or session expires within this time. */
+  isDueWithin(ms: number): boolean {
+    return (this.#options.machine()?.nextDueMs ?? Infinity) <= this.stampMs() + ms;
+  }
+
   /** True while a scan for expired keys or for streams to trim is running. The next tick proposes its result. */
   get isScanning(): boolean {
     return this.#upkeep?.isScanning === true;

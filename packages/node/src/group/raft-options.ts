@@ -1,11 +1,11 @@
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
-import type { RaftOptions, RaftRestart, RaftStatus } from "raft-ts";
+import type { RaftOptions, RaftRestart, RaftStatus, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import type { NodeOptions } from "../settings/options.js";
 import { inflightBytesMax } from "./inflight-bytes.js";
 
-/** An idle node ticks at least this often while it has a leader, so leases and keys expire at most this late. */
+/** A leader ticks at least this often while something is about to expire, so leases and keys expire at most this late. */
 const NAP_MS_MAX = 50;
 
 export function raftOptions(options: NodeOptions, record: NodeRecord, bootEpoch: number): RaftOptions {
@@ -58,12 +58,43 @@ export function paceOf({ tickMs }: NodeOptions, raft: RaftOptions): Pace {
   };
 }
 
+/** What decides whether an idle leader may pause for longer than a heartbeat interval. */
+export interface Quiet {
+  /** Returns the pause that a member accepts, or 0. */
+  readonly msOf: (member: ServerId) => number;
+  /** Returns whether clients are active, or something expires within this time. */
+  readonly hasWorkWithin: (ms: number) => boolean;
+}
+
+/**
+ * Returns how many ticks an idle leader may sleep, or 0 for its usual nap (R34). The heartbeats of those ticks leave in one
+ * frame, so the followers wake less often too. A leader lease needs the usual pace to be renewed in time.
+ */
+function quietTicksOf(
+  { configuration, id, lastIndex, progress }: RaftStatus,
+  pace: Pace,
+  quiet: Quiet,
+): number {
+  let ms = (configuration.lease ?? null) === null ? quiet.msOf(id) : 0;
+  for (const member of progress) {
+    const isSilent = member.heardTicksAgo * pace.tickMs > ms + pace.heartbeatMs;
+    if (member.matchIndex < lastIndex || (isSilent && member.id !== id)) return 0;
+    ms = Math.min(ms, quiet.msOf(member.id));
+  }
+  return ms === 0 || quiet.hasWorkWithin(ms) ? 0 : Math.floor(ms / pace.tickMs);
+}
+
 /** Returns how many ticks may pass before the core has anything to do, unless an event arrives. */
-export function idleTicksOf(status: RaftStatus, { heartbeatMs, napTicks, tickMs }: Pace): number {
-  const { electionElapsedTicks, electionTimeoutTicks, leader, role, transfer } = status;
-  if (role === "leader") return transfer === null ? napTicks : 1;
+export function idleTicksOf(status: RaftStatus, pace: Pace, quiet: Quiet): number {
+  const { electionElapsedTicks, electionTimeoutTicks, id, leader, role, transfer } = status;
+  const { heartbeatMs, napTicks, tickMs } = pace;
+  if (role === "leader") return transfer === null ? Math.max(napTicks, quietTicksOf(status, pace, quiet)) : 1;
+  const pauseMs = Math.max(heartbeatMs, quiet.msOf(id));
   // When heartbeats are overdue, wake for every tick. Longer sleeps could make followers time out together.
-  if (leader === null || electionElapsedTicks * tickMs > 2 * heartbeatMs) return 1;
+  if (leader === null || electionElapsedTicks * tickMs > pauseMs + heartbeatMs) return 1;
   // A follower with regular heartbeats can sleep longer, because each heartbeat wakes it anyway.
-  return Math.min(3 * napTicks, electionTimeoutTicks - electionElapsedTicks);
+  return Math.min(
+    Math.max(3 * napTicks, Math.floor(quiet.msOf(id) / tickMs) + 2),
+    electionTimeoutTicks - electionElapsedTicks,
+  );
 }

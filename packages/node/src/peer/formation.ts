@@ -10,6 +10,7 @@ import type { NodeOptions } from "../settings/options.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { Callers } from "./callers.js";
 import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
+import { quietMsOf } from "../settings/quiet.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
 import { Founding, hasSameFounders } from "./founding.js";
@@ -55,8 +56,8 @@ export class Formation extends Roster {
 
   /** The server that answered at each member's address, by name. Answers can arrive before this node's log is open. */
   readonly #answered = new Map<string, Answered>();
-  /** The newest log format that each server supported in its last handshake, and whether it had --auto, by server id. */
-  readonly #abilities = new Map<string, { readonly logFormat: number; readonly isAuto: boolean }>();
+  /** What each server said of itself in its last handshake, by server id. */
+  readonly #abilities = new Map<string, Pick<PeerIdentity, "logFormat" | "quietMs"> & { isAuto: boolean }>();
   /** The cluster's log format according to the applied entries. Peers that do not support the format are rejected. */
   #logFormat = LOG_FORMAT_BASE;
   #hasStarted = false;
@@ -69,7 +70,11 @@ export class Formation extends Roster {
     this.#addressBook = new AddressBook(options.initialCluster);
     this.#founding = options.auto === true ? new Founding(record) : null;
     this.#successors = new Successors(context.whyNotReplaced);
-    this.#abilities.set(record.serverId, { logFormat: context.logFormat, isAuto: options.auto === true });
+    this.#abilities.set(record.serverId, {
+      logFormat: context.logFormat,
+      quietMs: quietMsOf(options),
+      isAuto: options.auto === true,
+    });
   }
 
   /** The only cluster that this node may join, or null. A node that has one never forms a cluster (R31). */
@@ -113,6 +118,11 @@ export class Formation extends Roster {
   /** Returns the newest log format that a server supports, or null if it has not connected yet. */
   logFormatOf(id: string): number | null {
     return this.#abilities.get(id)?.logFormat ?? null;
+  }
+
+  /** Returns the pause between an idle leader's heartbeats that a server accepts, or 0 if it wants the usual pace. */
+  quietMsOf(id: string): number {
+    return this.#abilities.get(id)?.quietMs ?? 0;
   }
 
   runsWithAuto(id: string): boolean {
@@ -200,7 +210,8 @@ export class Formation extends Roster {
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
       return refusal;
     }
-    this.#abilities.set(peer.serverId, { logFormat: peer.logFormat, isAuto: peer.auto !== undefined });
+    const { logFormat, quietMs = 0 } = peer;
+    this.#abilities.set(peer.serverId, { logFormat, quietMs, isAuto: peer.auto !== undefined });
     if (address !== null) {
       const { advertiseClient: client, serverId: id } = peer;
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });

@@ -20,6 +20,8 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;
 const PINGS_UNANSWERED_MAX = 3;
+/** A resting lane sends only every tenth ping, which keeps it known to firewalls (R34). */
+const RESTING_PINGS = 10;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
 /** Frames are dropped while more than this many bytes are buffered. Raft's own window is much smaller. */
@@ -65,6 +67,9 @@ export class LaneConnection {
   #wasRefused = false;
   #pingTimer: Periodic | null = null;
   #pingsUnanswered = 0;
+  /** The number of ping periods since data last moved. */
+  #unusedPeriods = 0;
+  #hasSkippedPings = false;
   /** The last warning logged, kept so that it is not logged twice in a row. */
   #lastWarning: string | null = null;
 
@@ -110,6 +115,7 @@ export class LaneConnection {
     socket.on("message", (data) => this.#answered(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
+      this.#hasSkippedPings = false;
       // Reset the backoff on a pong rather than on connecting. A peer that accepts every connection and closes it at
       // once would otherwise be dialled every 20 ms.
       if (this.#up) this.#retryMs = RETRY_MS_MIN;
@@ -145,6 +151,7 @@ export class LaneConnection {
     if (!this.#up || this.#socket === null || this.#stream === null) return false;
     if (this.#socket.readyState !== WebSocket.OPEN || this.#socket.bufferedAmount > BUFFERED_BYTES_MAX)
       return false;
+    this.#unusedPeriods = 0;
     // Write the header and the frame together. `ws` would use two writes.
     this.#stream.write(withHead(frame, true));
     return true;
@@ -158,6 +165,11 @@ export class LaneConnection {
   redial(): void {
     this.#retryMs = RETRY_MS_MIN;
     this.#socket?.terminate();
+  }
+
+  /** Drops the connection if it has skipped pings since its last pong, because it would be late to notice that the peer is gone. */
+  redialIfResting(): void {
+    if (this.#hasSkippedPings) this.redial();
   }
 
   /**
@@ -175,6 +187,13 @@ export class LaneConnection {
     if (this.#retryTimer !== null) clearTimeout(this.#retryTimer);
     this.#retryTimer = null;
     this.#socket?.terminate();
+  }
+
+  /** The control lane watches the peer for all lanes, and a caller may be waiting for an answer on the forward lane. */
+  get #mayRest(): boolean {
+    const { lane } = this.#options;
+    const isConfirmed = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;
+    return isConfirmed && this.#up && (lane === "bulk" || lane === "snapshot");
   }
 
   #answered(socket: WebSocket, data: Buffer): void {
@@ -221,12 +240,20 @@ export class LaneConnection {
 
   #startPings(socket: WebSocket): void {
     this.#pingsUnanswered = 0;
+    this.#unusedPeriods = 0;
     const progress = new LinkProgress();
     this.#pingTimer = new Periodic(() => {
+      this.#unusedPeriods += 1;
+      if (this.#mayRest && this.#unusedPeriods % RESTING_PINGS !== 0) {
+        this.#hasSkippedPings = true;
+        return;
+      }
       // On a slow link a ping may be stuck behind data, so missing pongs do not count while data is moving. The count
       // restarts below zero, which gives the kernel's buffers extra time to drain afterwards.
-      if (this.#stream !== null && progress.hasMoved(this.#stream))
+      if (this.#stream !== null && progress.hasMoved(this.#stream)) {
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
+        this.#unusedPeriods = 0;
+      }
       if (this.#pingsUnanswered >= PINGS_UNANSWERED_MAX) {
         this.#warn("it stopped answering pings");
         socket.terminate();
@@ -241,6 +268,7 @@ export class LaneConnection {
     if (socket !== this.#socket) return;
     this.#socket = null;
     this.#stream = null;
+    this.#hasSkippedPings = false;
     this.#pingTimer?.stop();
     const wasUp = this.#up;
     this.#up = false;

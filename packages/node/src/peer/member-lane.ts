@@ -86,6 +86,10 @@ export class MemberLane {
     for (const connection of this.#connections.values()) connection.redial();
   }
 
+  redialIfResting(): void {
+    this.#serving?.redialIfResting();
+  }
+
   hurry(): void {
     for (const connection of this.#connections.values()) connection.hurry();
   }

@@ -1,5 +1,6 @@
 import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
 import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
+import { quietMsOf } from "../settings/quiet.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { NodeOptions } from "../settings/options.js";
 
@@ -47,6 +48,7 @@ export function withUncommitted(
 /** Returns the part of a handshake that comes from node.json and the settings. */
 export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: number): PeerIdentity {
   const { clusterId, members, membersIndex, name, restored, serverId } = record;
+  const quietMs = quietMsOf(options);
   return {
     clusterId,
     name,
@@ -57,6 +59,7 @@ export function identityOf(record: NodeRecord, options: NodeOptions, logFormat: 
     membersIndex,
     restored: restored?.source ?? null,
     logFormat,
+    ...(quietMs === 0 ? {} : { quietMs }),
   };
 }
 

@@ -387,6 +387,8 @@ export class PeerTransport {
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);
         forward()?.close();
+        const lanes = lane === "control" ? this.#links.get(member.name)?.lanes : undefined;
+        for (const other of LANES) lanes?.[other].redialIfResting();
         const id = formation.serverIdOf(member.name);
         if (lane === "bulk" && id !== null) onUnreachable(serverId(id));
       },

@@ -38,6 +38,7 @@ const PARSED_AWAY = /^(?:config|init|join|clientCertAuth|(?!cluster|backup).+Fil
 const OPTION_NAMES = [
   ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
   "start",
+  "isHeartbeatGiven",
   "clientCertificates",
   "peerCertificates",
 ];
@@ -50,7 +51,7 @@ export function withDefaults(given: StartOptions): NodeOptions {
   const knobs = Object.fromEntries(
     names.map((name) => [name, numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name)]),
   );
-  return { ...given, ...(knobs as KnobValues) };
+  return { isHeartbeatGiven: given.heartbeatMs !== undefined, ...given, ...(knobs as KnobValues) };
 }
 
 /** @throws {ConfigurationError} if the knob is given as a text that is malformed or out of range. */

@@ -67,6 +67,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   /** Defaults to `anybody`. */
   readonly statusAccess?: (typeof STATUS_ACCESSES)[number];
   readonly authWithoutPeerTls?: boolean;
+  /** @internal Whether the operator chose `heartbeatMs`. An idle leader then keeps to it, even if it is the default. */
+  readonly isHeartbeatGiven?: boolean;
   /** An extra address that serves the metrics and health probes without TLS. */
   readonly listenMetrics?: HostPort;
 }
@@ -347,6 +349,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     consoleHosts: settings.parsed("consoleHosts", "host names, separated by commas", parseHostNames) ?? [],
     statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
+    isHeartbeatGiven: settings.given("heartbeatMs") !== null,
     ...knobs,
   };
 }

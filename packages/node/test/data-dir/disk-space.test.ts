@@ -14,7 +14,11 @@ describe("the room on the disk (W12)", () => {
   let fulls = 0;
   let inflightBytes = 0;
 
-  async function watch(disk: SmallDisk, checkIntervalMs = 10): Promise<DiskSpace> {
+  async function watch(
+    disk: SmallDisk,
+    checkIntervalMs = 10,
+    idleIntervalMs = checkIntervalMs,
+  ): Promise<DiskSpace> {
     fulls = 0;
     inflightBytes = 0;
     space = new DiskSpace({
@@ -22,6 +26,7 @@ describe("the room on the disk (W12)", () => {
       segmentBytes: 1 * MIB,
       reserveBytes: 64 * MIB,
       checkIntervalMs,
+      idleIntervalMs,
       inflightBytes: () => inflightBytes,
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
       onFull: () => (fulls += 1),
@@ -50,6 +55,15 @@ describe("the room on the disk (W12)", () => {
       admit: 20 * MIB,
       append: 19 * MIB,
     });
+  });
+
+  it("is checked at the usual pace again as soon as an idle node writes", async () => {
+    const disk = new SmallDisk(1_000 * MIB);
+    const idle = await watch(disk, 10, 1e9);
+    await until("the node has become idle", () => disk.looks === 2);
+    disk.freeBytes = 60 * MIB;
+    idle.spend(1);
+    await until("writes are refused", () => !idle.admits);
   });
 
   it("is known before anything is admitted", async () => {

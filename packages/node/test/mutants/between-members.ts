@@ -7,10 +7,25 @@ const asking = mutantsIn("service/forward/forward-connection.ts", "service/servi
 const answered = mutantsIn("service/forward/answered-writes.ts", "service/service");
 const watchSet = mutantsIn("service/watch/watch-set.ts", "service/service");
 const watermarks = mutantsIn("peer/watermarks.ts", "peer/watermarks");
+const pace = mutantsIn("group/raft-options.ts", "pace/quiet");
 const checked = mutantsIn("data-dir/checked-json.ts", "data-dir/checked-record");
 
 /** Errors in what members do for each other, and in what they know of each other. */
 export const BETWEEN_MEMBERS: readonly Mutant[] = [
+  pace("R34", "a member's own pace is ignored", ["ms = Math.min(ms, quiet.msOf(member.id));", ""]),
+  pace("R34", "a leader with a lease is quiet", [
+    "(configuration.lease ?? null) === null",
+    "configuration !== null",
+  ]),
+  pace("R34", "a quiet leader sleeps through an expiry", ["ms === 0 || quiet.hasWorkWithin(ms)", "ms === 0"]),
+  mutantsIn("peer/transport.ts", "pace/quiet")("R34", "a resting lane outlives its peer", [
+    "lanes?.[other].redialIfResting()",
+    "void lanes?.[other]",
+  ]),
+  mutantsIn("peer/lane.ts", "pace/quiet")("R34", "a lane in use rests", [
+    "this.#unusedPeriods = 0;\n    // Write",
+    "// Write",
+  ]),
   mutantsIn("service/connection.ts", "service/forward/authors")(
     "F16",
     "a witness forwards a write without its client",

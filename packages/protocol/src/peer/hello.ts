@@ -64,6 +64,8 @@ export interface PeerIdentity {
   readonly auto?: FormingRounds;
   /** The number of voters. Present only if the node is one of them, and has opened its data without finding damage. */
   readonly voters?: number;
+  /** The longest pause between an idle leader's heartbeats that the node accepts. If absent, the usual pace holds. */
+  readonly quietMs?: number;
 }
 
 /** Nodes with --auto start forming again, in a new round, if one of them loses its disk before they have formed. */
@@ -144,7 +146,7 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
-  const { membersIndex, restored, logFormat, floors, auto, voters } = identity;
+  const { membersIndex, restored, logFormat, floors, auto, voters, quietMs } = identity;
   const wire = members.map((member) => [
     member.name,
     member.serverId,
@@ -154,8 +156,10 @@ function identityToWire(identity: PeerIdentity): readonly unknown[] {
   ]);
   const later: unknown[] = [membersIndex, restored, logFormat];
   const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
-  if (rounds !== null || voters !== undefined) later.push(floorsToWire(floors ?? []), rounds, voters ?? null);
+  if (rounds !== null || voters !== undefined || quietMs !== undefined)
+    later.push(floorsToWire(floors ?? []), rounds, voters ?? null);
   else if (floors !== undefined) later.push(floorsToWire(floors));
+  if (quietMs !== undefined) later.push(quietMs);
   return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, ...later];
 }
 
@@ -168,6 +172,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     floors,
     auto = null,
     voters = null,
+    quietMs = null,
   ] = fields.slice(5);
   return {
     clusterId: fields[0] === null ? null : text(fields[0], "the cluster id"),
@@ -182,6 +187,7 @@ function identityFromWire(fields: readonly unknown[]): PeerIdentity {
     ...(floors === undefined ? {} : { floors: floorsFromWire(floors) }),
     ...(auto === null ? {} : { auto: roundsFromWire(auto) }),
     ...(voters === null ? {} : { voters: count(voters, "the number of voters") }),
+    ...(quietMs === null ? {} : { quietMs: count(quietMs, "the quiet pause") }),
   };
 }
 

@@ -81,6 +81,8 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   const electionTimeoutMs = heartbeatMs * random.pick([3, 5, 10]);
   const settings = { tickMs, heartbeatMs, electionTimeoutMs, ...drawSettings(random) };
   if (isBrief) Object.assign(settings, LITTLE_UPKEEP);
+  // Only a leader whose pace nobody has set becomes quiet (R34).
+  if (heartbeatMs === 50 && electionTimeoutMs === 500) Reflect.deleteProperty(settings, "heartbeatMs");
   const alone = WORKLOADS.find(({ ownShare }) => ownShare !== undefined && random.chance(ownShare));
   const drawn = alone === undefined ? random.shuffled(WORKLOADS).slice(0, random.between(1, 3)) : [alone];
   const workloads = compatible(named(WORKLOADS, overrides.workloads) ?? drawn);

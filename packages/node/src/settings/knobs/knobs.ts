@@ -21,7 +21,8 @@ export const KNOBS = {
     min: 1,
     max: 60_000,
     unit: "ms",
-    description: "the interval between the leader's heartbeats",
+    description:
+      "the interval between the leader's heartbeats; if no member sets it, an idle leader waits 140",
   },
   electionTimeoutMs: {
     default: 500,
@@ -78,7 +79,8 @@ export const KNOBS = {
     min: 10,
     max: 60_000,
     unit: "ms",
-    description: "the longest interval between checks of free disk space",
+    description:
+      "the longest interval between checks of free disk space; with the default, an idle node waits 1000",
   },
   certCheckMs: {
     default: 10_000,
