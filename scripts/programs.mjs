@@ -60,6 +60,7 @@ export const PROGRAMS = {
   bench: {
     compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],
     light: [8, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
+    large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
     growth: [60, "the effect of more keys, more nodes, restarts and long runs", bench("growth")],
     streams: [30, "appends beside puts and JetStream; long streams, many streams, trimming", bench("by-turns/streams")],
@@ -70,7 +71,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (15 min)", bench("report")],
+    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (45 min)", bench("report")],
   },
 };
 

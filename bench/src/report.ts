@@ -8,12 +8,20 @@ import type { Values } from "@raftkv/kit";
 import { runCommand } from "./command.js";
 import type { FailoverResults } from "./report/failover-table.js";
 import { loadResults } from "./report/files.js";
+import type { LargeResults } from "./report/large-table.js";
 import type { LightResults } from "./report/light-table.js";
-import { failoverSection, heavySection, lightSection, machineSection, withSection } from "./report/page.js";
+import {
+  failoverSection,
+  heavySection,
+  largeSection,
+  lightSection,
+  machineSection,
+  withSection,
+} from "./report/page.js";
 import type { Results } from "./report/results.js";
 
 const HEAVY =
-  "--peers etcd --workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 1.5 --warmup 4 --warmup-fresh 20";
+  "--peers etcd --workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 5 --warmup 4 --warmup-fresh 20";
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`. */
 const RUNS = {
@@ -21,6 +29,7 @@ const RUNS = {
   heavy: { name: "compare", script: "bench.js", args: HEAVY },
   "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
   failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
+  large: { name: "large", script: "large/main.js", args: "--rounds 2 --memory 512MiB" },
 };
 type RunName = keyof typeof RUNS;
 
@@ -71,7 +80,8 @@ function sectionsOf(directory: string): Map<string, string> {
   const heavy = loadResults(directory, "results") as Results | null;
   const etcdApi = loadResults(directory, "etcd-api") as Results | null;
   const failover = loadResults(directory, "failover") as FailoverResults | null;
-  const runs = [light, heavy, etcdApi, failover].filter((run) => run !== null);
+  const large = loadResults(directory, "large") as LargeResults | null;
+  const runs = [light, heavy, etcdApi, failover, large].filter((run) => run !== null);
   const [first] = runs;
   if (first === undefined) throw new UsageError(`${directory} holds no results; --measure all makes them`);
   const commits = new Set(runs.map(({ commit }) => commit));
@@ -85,6 +95,7 @@ function sectionsOf(directory: string): Map<string, string> {
   if (light) sections.set("light", lightSection(light));
   if (heavy) sections.set("heavy", heavySection(heavy, etcdApi));
   if (failover) sections.set("failover", failoverSection(failover));
+  if (large) sections.set("large", largeSection(large));
   return sections;
 }
 

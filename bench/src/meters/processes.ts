@@ -34,6 +34,11 @@ export function ownBytes(pid: number): number {
   return statusBytes(pid, "RssAnon");
 }
 
+/** Returns VmHWM, the largest resident size so far, or 0 if the process does not exist. */
+export function peakBytes(pid: number): number {
+  return statusBytes(pid, "VmHWM");
+}
+
 function statusBytes(pid: number, name: string): number {
   try {
     const lines = readFileSync(`/proc/${pid}/status`, "utf8").split("\n");

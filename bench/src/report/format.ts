@@ -1,3 +1,5 @@
+import { median } from "./summary.js";
+
 const MIB = 1024 * 1024;
 
 export function rate(perSecond: number): string {
@@ -17,4 +19,15 @@ export function times(ratio: number): string {
 
 export function mebibytes(bytes: number): string {
   return `${Math.round(bytes / MIB).toLocaleString("en-US")} MiB`;
+}
+
+/** Returns the median, followed by the range if the values differ. */
+export function spread(values: readonly number[]): string {
+  if (values.length === 0) return "";
+  const middle = median(values);
+  const digits = middle >= 30 ? 0 : middle >= 3 ? 1 : 2;
+  const [shown, least, most] = [middle, Math.min(...values), Math.max(...values)].map((value) =>
+    value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits }),
+  );
+  return least === most ? `${shown}` : `${shown} (${least}–${most})`;
 }

@@ -1,5 +1,5 @@
 import type { SideName } from "../sides/side.js";
-import { times } from "./format.js";
+import { spread, times } from "./format.js";
 import type { Origin } from "./results.js";
 import { median } from "./summary.js";
 import type { Table } from "./tables.js";
@@ -62,14 +62,4 @@ export function lightTable({ contestants, quick, samples }: LightResults): Table
     head: ["load", ...contestants.flatMap(({ title }, at) => (at === etcd ? [title] : [title, "ratio"]))],
     rows: measured.map((figure) => [TITLES[figure], ...contestants.flatMap((_, at) => cellsOf(at, figure))]),
   };
-}
-
-function spread(values: readonly number[]): string {
-  if (values.length === 0) return "";
-  const middle = median(values);
-  const digits = middle >= 30 ? 0 : middle >= 3 ? 1 : 2;
-  const [shown, least, most] = [middle, Math.min(...values), Math.max(...values)].map((value) =>
-    value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits }),
-  );
-  return least === most ? `${shown}` : `${shown} (${least}–${most})`;
 }

@@ -3,6 +3,8 @@ import { UsageError } from "@raftkv/kit";
 import { failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
 import { mebibytes, millis } from "./format.js";
+import { largeTable } from "./large-table.js";
+import type { LargeResults } from "./large-table.js";
 import { lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
@@ -52,6 +54,10 @@ export function heavySection(native: Results, etcdApi: Results | null): string {
 
 export function failoverSection(results: FailoverResults): string {
   return `${markdownTable(failoverTable(results))}\nMilliseconds: median (range). ${versionsOf(results)}`;
+}
+
+export function largeSection(results: LargeResults): string {
+  return `${markdownTable(largeTable(results))}\nMedians, with their range. Each ratio is to the column before it. Node.js ${results.node}.`;
 }
 
 function versionsOf({ sides }: Results | FailoverResults): string {

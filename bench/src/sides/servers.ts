@@ -44,6 +44,11 @@ export class Servers {
     this.start(name, command, args);
   }
 
+  async kill(name: string): Promise<void> {
+    this.signal(name, "SIGKILL");
+    await hasGone(this.#server(name).child);
+  }
+
   pids(): Map<string, number> {
     return new Map([...this.#servers].map(([name, { child }]) => [name, child.pid ?? -1]));
   }
