@@ -150,7 +150,7 @@ export class Client extends KeyValueClient {
   json<Input = unknown, Output = Input>(
     options: JsonOptions<Input, Output> = NO_OPTIONS,
   ): JsonValues<Input, Output> {
-    return new JsonValues(this, options);
+    return new JsonValues(this, this.#streams.stm.prefix, options);
   }
 
   /** Creates an appender, which pipelines atomic batches of writes and keeps them in order. */

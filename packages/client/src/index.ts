@@ -71,7 +71,13 @@ export type {
   StreamListOptions,
 } from "./model/stream-options.js";
 export { Txn, txn, type TxnResult } from "./model/txn.js";
-export type { JsonOptions, JsonValues } from "./recipes/json-values.js";
+export type {
+  JsonInTransaction,
+  JsonOptions,
+  JsonPage,
+  JsonPageOptions,
+  JsonValues,
+} from "./recipes/json-values.js";
 export type { Schema } from "./model/schema.js";
 export { Watch, type WatchEndReason, type WatchOptions } from "./watch/watch.js";
 export type { WatchEvent } from "./watch/event-batch.js";

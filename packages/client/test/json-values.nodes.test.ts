@@ -1,5 +1,6 @@
 import { put } from "@raftkv/client";
 import type { Schema } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { z } from "zod";
 import { all, realCluster } from "./support/real-cluster.js";
@@ -92,6 +93,74 @@ describe("JSON values", () => {
       .then(users.operation("7", { name: "Alice" }))
       .commit();
     expect(await all(users.entries())).to.deep.equal([["7", { name: "Alice", visits: 0 }]]);
+  });
+
+  it("are read and written within a transaction, all or nothing", async () => {
+    const { users } = fresh();
+    await users.put("old", { name: "Bob" });
+    const rename = (name: unknown) =>
+      real.client.stm(async (tx) => {
+        const within = users.in(tx);
+        const user = await within.get("old");
+        within.delete("old");
+        within.put("new", { ...user, name: name as string }, { ttlSeconds: 600 });
+        return [await within.get("old"), await within.get("new")];
+      });
+    expect(await codeOf(rename(7))).to.equal("INVALID_VALUE");
+    expect(await all(users.entries())).to.deep.equal([["old", { name: "Bob", visits: 0 }]]);
+    expect(await rename("Rob")).to.deep.equal([null, { name: "Rob", visits: 0 }]);
+    expect(await all(users.entries())).to.deep.equal([["new", { name: "Rob", visits: 0 }]]);
+  });
+
+  it("are written with the end of a job", async () => {
+    const { prefix, users } = fresh();
+    const queue = real.client.queue<string>(prefix.slice(0, -1));
+    await queue.add("Alice");
+    const worker = queue.work(({ data }, tx) => users.in(tx).put("7", { name: data }));
+    expect(await until("the job has ended", () => users.get("7"))).to.deep.equal({
+      name: "Alice",
+      visits: 0,
+    });
+    await worker.close();
+  });
+
+  it("refuse a transaction of another namespace, and what is none", async () => {
+    const { users } = fresh();
+    expect(await codeOf(real.client.namespace("other/").stm((tx) => users.in(tx)))).to.equal(
+      "INVALID_ARGUMENT",
+    );
+    expect(() => users.in(real.client.txn() as never)).to.throw("in() takes the transaction");
+  });
+
+  it("are listed page by page, in both orders and never beyond the prefix", async () => {
+    const { prefix, users } = fresh();
+    for (const name of ["a", "b/1", "b/2", "b/3", "b/é", "c"]) await users.put(name, { name });
+    await real.client.stream(`${prefix}b/ü`).append([{ body: "x" }]);
+    const pages = async (options: Parameters<typeof users.page>[0]): Promise<string[][]> => {
+      const { entries, next } = await users.page({ prefix: "b/", limit: 2, ...options });
+      const names = entries.map(([name]) => name);
+      return next === null ? [names] : [names, ...(await pages({ ...options, after: next }))];
+    };
+    const ascending = [
+      ["b/1", "b/2"],
+      ["b/3", "b/é"],
+    ];
+    for (const after of [undefined, null, "", "b/0"]) expect(await pages({ after })).to.deep.equal(ascending);
+    expect(await pages({ order: "descending", limit: 3 })).to.deep.equal([["b/é", "b/3", "b/2"], ["b/1"]]);
+    expect([await pages({ after: "b/é" }), await pages({ after: "b/", order: "descending" })]).to.deep.equal([
+      [[]],
+      [[]],
+    ]);
+    for (const bad of [
+      { limit: 0 },
+      { limit: "2" },
+      { after: 2 },
+      { prefix: "b/", after: "a" },
+      { cursor: "b/1" },
+      { order: "desc" },
+      "b/",
+    ])
+      expect(await codeOf(users.page(bad as never)), JSON.stringify(bad)).to.equal("INVALID_ARGUMENT");
   });
 
   it("refuse what is no schema, and an asynchronous one", async () => {

@@ -1,6 +1,7 @@
 import { invalid } from "../base/invalid.js";
 import type { KeyValueClient } from "../kv/key-value-client.js";
-import type { StmBody } from "./stm-attempt.js";
+import { Attempt } from "./stm-attempt.js";
+import type { Stm, StmBody } from "./stm-attempt.js";
 import type { KeyValue } from "../model/key-value.js";
 import { put } from "../model/operations.js";
 import type { Operation, PutFields } from "../model/operations.js";
@@ -22,18 +23,45 @@ export interface JsonOptions<Input = unknown, Output = Input> {
   readonly schema?: Schema<Input, Output>;
 }
 
+export interface JsonPageOptions extends RequestOptions {
+  /** Lists only the names that begin with this. */
+  readonly prefix?: string;
+  /** The `next` of the page before. Null or an empty text asks for the first page. */
+  readonly after?: string | null | undefined;
+  /** Defaults to 100. */
+  readonly limit?: number;
+  readonly order?: "ascending" | "descending";
+}
+
+export interface JsonPage<Output> {
+  readonly entries: readonly [name: string, value: Output][];
+  /** The `after` for the next page, or null if this is the last. */
+  readonly next: string | null;
+}
+
+/** The same values within a transaction. Reads see its writes, which take effect when it commits. */
+export interface JsonInTransaction<Input, Output> {
+  get(name: string): Promise<Output | null>;
+  put(name: string, value: Input, fields?: Parameters<Stm["put"]>[2]): void;
+  delete(name: string): void;
+}
+
+const PAGE_LIMIT = 100;
+const PAGE_OPTIONS = ["prefix", "after", "limit", "order", "timeoutMs", "signal"];
 const JSON_OPTIONS = new OptionNames<JsonOptions>({ prefix: true, schema: true });
 
 /** The JSON values under a prefix. Besides the errors of the client's calls, every method can fail with INVALID_VALUE. */
 export class JsonValues<Input = unknown, Output = Input> {
   readonly #client: Client;
+  readonly #namespace: string;
   readonly #prefix: string;
   readonly #schema: Schema<Input, Output> | null;
 
   /** Use `client.json`. */
-  constructor(client: Client, options: JsonOptions<Input, Output>) {
+  constructor(client: Client, namespace: string, options: JsonOptions<Input, Output>) {
     JSON_OPTIONS.check("json", options);
     this.#client = client;
+    this.#namespace = namespace;
     this.#prefix = toText("prefix", options.prefix ?? "");
     this.#schema = toSchema(options.schema);
   }
@@ -80,12 +108,53 @@ export class JsonValues<Input = unknown, Output = Input> {
     }, options);
   }
 
+  /** Returns these values within the transaction of `stm` or of a job's handler. @throws {RaftKvError} INVALID_ARGUMENT. */
+  in(tx: Stm): JsonInTransaction<Input, Output> {
+    if (!(tx instanceof Attempt)) throw invalid("in() takes the transaction that stm() or a worker passes");
+    // The transaction would put its own prefix in front, and so reach other keys than this object's.
+    if (tx.namespace !== this.#namespace)
+      throw invalid("the values and the transaction come from different namespaces");
+    return {
+      get: async (name) => {
+        const kv = await tx.get(this.#keyOf(name));
+        return kv === null ? null : this.#decode(kv);
+      },
+      put: (name, value, fields) => tx.put(this.#keyOf(name), encodeJson(value, this.#schema), fields),
+      delete: (name) => tx.delete(this.#keyOf(name)),
+    };
+  }
+
+  /** Reads one page in key order. Each page has its own revision, so `next` can be used at any later time. */
+  async page(options: JsonPageOptions = NO_OPTIONS): Promise<JsonPage<Output>> {
+    if (typeof options !== "object" || options === null) throw invalid("page() takes an object of options");
+    const unknown = Object.keys(options).find((name) => !PAGE_OPTIONS.includes(name));
+    if (unknown !== undefined)
+      throw invalid(`page() has no option ${JSON.stringify(unknown)}, only ${PAGE_OPTIONS.join(", ")}`);
+    const { after, limit = PAGE_LIMIT, prefix = "", ...rest } = options;
+    if (!Number.isSafeInteger(limit) || limit < 1)
+      throw invalid(`limit is ${JSON.stringify(limit)}: a whole number from 1 is expected`);
+    const last = (after ?? "") === "" ? null : this.#prefix + toText("cursor", after);
+    const bound = last === null ? {} : rest.order === "descending" ? { end: last } : { start: `${last}\0` };
+    const range = { prefix: this.#prefix + toText("prefix", prefix), ...bound };
+    if (last?.startsWith(range.prefix) === false)
+      throw invalid("after does not begin with the prefix, so it comes from another listing");
+    if (last === range.prefix && rest.order === "descending") return { entries: [], next: null };
+    // One more entry than asked for tells whether there is another page, even if only streams follow.
+    const { entries } = await this.#client.getRange(range, { ...rest, limit: limit + 1, skipStreams: true });
+    const page = entries.slice(0, limit).map((kv) => this.#entryOf(kv));
+    return { entries: page, next: entries.length > limit ? (page.at(-1)?.[0] ?? null) : null };
+  }
+
   /** Iterates over the names and values in key order, all at one revision. Streams under the prefix are left out. */
   async *entries(
     options: Omit<RangeOptions, "keysOnly" | "skipStreams"> = NO_OPTIONS,
   ): AsyncGenerator<[name: string, value: Output], void, undefined> {
     const keys = this.#client.range({ prefix: this.#prefix }, { ...options, skipStreams: true });
-    for await (const kv of keys) yield [kv.key.slice(this.#prefix.length), this.#decode(kv)];
+    for await (const kv of keys) yield this.#entryOf(kv);
+  }
+
+  #entryOf(kv: KeyValue<string>): [name: string, value: Output] {
+    return [kv.key.slice(this.#prefix.length), this.#decode(kv)];
   }
 
   #keyOf(name: string): string {

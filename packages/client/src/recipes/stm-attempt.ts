@@ -59,6 +59,8 @@ const RENEWALS_MAX = 3;
 
 /** One run of a transaction's body. */
 export class Attempt implements Stm {
+  /** The prefix of the client's namespace, as Latin-1. */
+  readonly namespace: string;
   readonly #client: RecipeClient;
   readonly #options: () => RequestOptions;
   /**
@@ -79,7 +81,8 @@ export class Attempt implements Stm {
   #failure: Error | null = null;
   #isOver = false;
 
-  constructor(client: RecipeClient, options: () => RequestOptions) {
+  constructor(client: RecipeClient, namespace: string, options: () => RequestOptions) {
+    this.namespace = namespace;
     this.#client = client;
     this.#options = options;
   }

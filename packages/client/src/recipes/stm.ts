@@ -112,7 +112,7 @@ class RetryLoop {
       for (;;) {
         this.#signal?.throwIfAborted();
         const startedMs = performance.now();
-        const attempt = new Attempt(client, () => this.#requestOptions(readMsMin));
+        const attempt = new Attempt(client, prefix, () => this.#requestOptions(readMsMin));
         const done = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
           this.#inviteBehind(null);
           throw error;

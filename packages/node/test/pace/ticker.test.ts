@@ -38,7 +38,10 @@ describe("a node that sleeps through ticks", () => {
   const pace = { tickMs: 10, heartbeatMs: 50, electionTimeoutMs: 500, napTicks: 5 };
   const follower = { role: "follower", leader: "n1", electionElapsedTicks: 0, electionTimeoutTicks: 60 };
   const idleTicks = (status: object): number =>
-    idleTicksOf({ transfer: null, configuration: {}, progress: [], ...status } as never, pace, { msOf: () => 0, hasWorkWithin: () => false });
+    idleTicksOf({ transfer: null, configuration: {}, progress: [], ...status } as never, pace, {
+      msOf: () => 0,
+      hasWorkWithin: () => false,
+    });
 
   it("counts the ticks that it planned to sleep, but not a stall on top of them", () => {
     const clock = new TickClock(10, 500, 0);

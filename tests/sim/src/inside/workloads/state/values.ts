@@ -44,10 +44,20 @@ export function readValues({ examiner, random, requests }: History, client: Clie
         return text === null ? null : isValid(text) ? Number(text) : invalid;
       },
     );
-  const list = async (): Promise<unknown> =>
-    (await all(values.entries({ limit: 3 }))).map(([name, value]) => [GROUP + name, String(value)]);
+  const [isPage, order] = [random.chance(0.5), random.pick(["ascending", "descending"] as const)];
+  const after = isPage ? key.slice(GROUP.length) : null;
+  const list = async (): Promise<unknown> => {
+    const entries = isPage
+      ? (await values.page({ prefix: "", after, limit: 3, order })).entries
+      : await all(values.entries({ limit: 3, order }));
+    return entries.map(([name, value]) => [GROUP + name, String(value)]);
+  };
   return examiner.read({ json: GROUP }, list, ({ keys }) => {
-    const found = keys.in({ start: Buffer.from(GROUP), end: Buffer.from(`${GROUP}~`) }).slice(0, 3);
+    const sign = order === "ascending" ? 1 : -1;
+    const within = keys
+      .in({ start: Buffer.from(GROUP), end: Buffer.from(`${GROUP}~`) })
+      .filter((kv) => (after ?? "") === "" || Buffer.compare(kv.key, Buffer.from(key)) === sign);
+    const found = (sign === 1 ? within : within.toReversed()).slice(0, 3);
     const entries = found.map((kv) => [kv.key, kv.value].map((bytes) => Buffer.from(bytes).toString()));
     return entries.every(([, text = ""]) => isValid(text)) ? entries : invalid;
   });
@@ -91,6 +101,12 @@ export async function writeValue(run: History, client: Client): Promise<unknown>
         (result) => ({ deleted: "deleted" in result ? result.deleted : null }),
       ),
     update,
+    () =>
+      examiner.write(
+        { then: [logged] },
+        () => inner.stm((tx) => (values.in(tx).put(name, value, fields), { succeeded: true })),
+        succeeded,
+      ),
   ])();
 }
 
