@@ -24,6 +24,9 @@ importers:
       cli-table3:
         specifier: ^0.6.5
         version: 0.6.5
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
       fs-native-extensions:
         specifier: 1.5.1
         version: 1.5.1
@@ -259,6 +262,9 @@ importers:
       '@raftkv/protocol':
         specifier: workspace:*
         version: link:../protocol
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
       ws:
         specifier: ^8.23.0
         version: 8.23.0
@@ -1652,6 +1658,10 @@ packages:
   cookie@2.0.2:
     resolution: {integrity: sha512-SL0cVuEdETEp7pN0FuZb01toc3vnODEfVUCooxG1SJN0yIirh7JMb9X9bvfCFf0vzzbT68RdbKDHYTiWy7a7iw==}
     engines: {node: '>=22'}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   dateformat@4.6.3:
     resolution: {integrity: sha512-2P0p0pFGzHS5EMnhdxQi7aJN+iMheud0UhG4dlE1DLAlvL8JHjJJTX/CSm4JXwV0Ka5nGk3zC5mcb5bUQUxxMA==}
@@ -3290,6 +3300,8 @@ snapshots:
   cookie@0.7.2: {}
 
   cookie@2.0.2: {}
+
+  croner@11.2.0: {}
 
   dateformat@4.6.3: {}
 

@@ -49,9 +49,22 @@ export type { HistoryEntry, HistoryResult } from "./past/past.js";
 export type { HistoryOptions, UndeleteOptions, UndoOptions } from "./past/past-options.js";
 export type { SkipReason, UndoProgress, UndoResult } from "./past/undo.js";
 export { Queue } from "./queue/queue.js";
-export { Worker } from "./queue/worker.js";
-export type { DeadJob, QueueCounts } from "./queue/inspect.js";
-export type { Job, JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue/queue-options.js";
+export { Worker } from "./queue/worker/worker.js";
+export { PermanentError } from "./queue/failures.js";
+export { queueMetrics } from "./queue/metrics.js";
+export type { DeadJob, QueueCounts, QueueStatus } from "./queue/inspect.js";
+export type { JobInfo, JobState } from "./queue/job-info.js";
+export type {
+  Job,
+  JobHandler,
+  JobOptions,
+  QueueOptions,
+  ScheduleOptions,
+  WorkerOptions,
+} from "./queue/queue-options.js";
+export type { Schedule } from "./queue/schedules.js";
+export type { JobAddMessage, JobAttemptMessage } from "./queue/diagnostics.js";
+export type { RequestMessage } from "./requests/diagnostics.js";
 export { Stream } from "./stream/stream.js";
 export { StreamReading } from "./reading/reading.js";
 export { StreamWriter, type StreamWriterOptions, type WriterCallback } from "./stream/writer.js";

@@ -2,7 +2,12 @@
 export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { parsePosition, resumeOf } from "./consumer/position.js";
 export { Claims } from "./queue/claims.js";
-export { countedRanges, revival, sumCounts } from "./queue/inspect.js";
+export { pauseIgnored, promotion, removal, revival } from "./queue/changes.js";
+export type { QueueReader } from "./queue/context.js";
+export { countedRanges, readStatus, sumCounts } from "./queue/inspect.js";
+export { JOB_STATES, readJob, readJobs } from "./queue/job-info.js";
+export { isNameInLine } from "./queue/lines.js";
+export { listSchedules } from "./queue/schedules.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";
 export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";

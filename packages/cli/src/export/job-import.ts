@@ -1,6 +1,7 @@
 // The keys of one job lie far apart in an export (docs/reference/queues.md). A worker that saw its entry first would find
 // no data, or finish the job before its id is marked as taken. Each job is therefore written in one transaction (C15).
 import { compare } from "@raftkv/client";
+import { isNameInLine } from "@raftkv/client/internal";
 import type { Compare } from "@raftkv/client/internal";
 import { decodeJob, isEntryName } from "@raftkv/client/queue-layout";
 import type { ExportEntry } from "./export-reader.js";
@@ -10,7 +11,7 @@ import { ifAbsent } from "./key-changes.js";
 import { quoted } from "./naming.js";
 
 /** All names in this file are Latin-1, so that any bytes survive. */
-const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|dead|delay|due|job|payload)\/(.+)$/s;
+const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|claimed|dead|delay|due|job|payload)\/(.+)$/s;
 const CLAIM = /^[0-9a-f]{16}\/\d+$/;
 
 interface Job {
@@ -50,17 +51,17 @@ export class JobImport {
   async add(entry: ExportEntry): Promise<boolean> {
     const key = entry.key.toString("latin1");
     const [, root = "", kind, rest = ""] = QUEUE_KEY.exec(key) ?? [];
-    if (kind === "claim" && CLAIM.test(rest)) {
+    if ((kind === "claim" || kind === "claimed") && CLAIM.test(rest)) {
       this.#claims.push({ entry, root });
       return true;
     }
     // These keys are derived from the entries, so that no id is taken without its job.
     if (kind === "job") return this.#roots.has(root);
-    if (kind === "delay" && isEntryName(rest)) {
+    if (kind === "delay" && isNameInLine(rest)) {
       this.#delays.set(`${root}due/${rest}`, entry);
       return true;
     }
-    if (kind === "dead" || (kind === "due" && isEntryName(rest)))
+    if (kind === "dead" || (kind === "due" && isNameInLine(rest)))
       return this.#addJob(entry, root, rest, kind === "dead");
     const job = this.#incomplete.get(key);
     if (job === undefined) return false;

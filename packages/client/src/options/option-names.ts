@@ -33,6 +33,12 @@ interface Leniency {
   readonly ignores?: readonly string[];
   /** Whether the method may be a callback of `map` or an event emitter, and so get an index or name as options. */
   readonly mayBeCallback?: boolean;
+  /** Options that an earlier release lacked. Its programs may have fields that resemble them, so a near miss only warns. */
+  readonly recent?: readonly string[];
+  /** Whether every unknown field is refused. Only a call that no earlier release had can do that. */
+  readonly isStrict?: boolean;
+  /** Advice for fields whose nearest option does not do what their author is likely to want. */
+  readonly hints?: ReadonlyMap<string, string>;
 }
 
 /** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
@@ -42,13 +48,17 @@ export class OptionNames<Options extends object> {
   readonly #passing: ReadonlyMap<string, boolean>;
   /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
   readonly #ownFields = new Set<string>();
-  readonly #mayBeCallback: boolean;
+  readonly #leniency: Leniency;
+  /** The options whose misspellings are refused. */
+  readonly #established: readonly string[];
 
-  constructor(names: NamesOf<Options>, { ignores = [], mayBeCallback = false }: Leniency = {}) {
+  constructor(names: NamesOf<Options>, leniency: Leniency = {}) {
+    const { ignores = [], recent = [] } = leniency;
     this.names = Object.keys(names);
+    this.#established = this.names.filter((name) => !recent.includes(name));
     const passing = [...this.names, ...SHARED_BY_ALL, ...ignores];
     this.#passing = new Map(passing.map((name) => [name, name in names && BOOLEANS.includes(name)]));
-    this.#mayBeCallback = mayBeCallback;
+    this.#leniency = leniency;
   }
 
   passes(name: string): boolean {
@@ -73,7 +83,7 @@ export class OptionNames<Options extends object> {
 
   #checkNonObject(call: string, options: unknown): void {
     // An expression such as `isUrgent && { timeoutMs: 100 }` yields a falsy value that means "no options".
-    if (options !== null && (this.#mayBeCallback || !options)) return;
+    if (options !== null && (this.#leniency.mayBeCallback === true || !options)) return;
     const kind = options === null ? "null" : `a ${typeof options}`;
     const message = `the options of ${call}() are ${kind}: an object is expected, with ${this.names.join(", ")}`;
     // Null is always rejected, because the call would crash on reading its fields.
@@ -99,10 +109,12 @@ export class OptionNames<Options extends object> {
   }
 
   #isMistake(options: object, name: string): boolean {
+    if (this.#leniency.isStrict === true) return true;
     // Users who know etcdctl tend to write `get("user/", { prefix: true })`.
     if (name === "prefix") return Reflect.get(options, name) === true;
     if (this.#ownFields.has(name)) return false;
-    if (mistakenName(name, this.names) !== null) return misspeltOption(options, name, this.names) !== null;
+    if (mistakenName(name, this.#established) !== null)
+      return misspeltOption(options, name, this.#established) !== null;
     if (this.#ownFields.size < OWN_FIELDS_MAX) this.#ownFields.add(name);
     return false;
   }
@@ -111,7 +123,7 @@ export class OptionNames<Options extends object> {
     // The caller wrote `put(key, value, lease)`, passing the Lease as the options.
     if ("revoke" in options && this.names.includes("lease")) return 'did you mean "lease"?';
     if (name === "prefix") return "calls that take a range take { prefix } in the place of the key";
-    return adviceOn(name, this.names);
+    return this.#leniency.hints?.get(name) ?? adviceOn(name, this.names);
   }
 }
 

@@ -16,7 +16,8 @@ const STEP_CHANGES_MAX = 1_000;
 const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
 /** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
-const QUEUE_KEY = /queues\/[^/]+\/v1\/(?:claim|claimer|dead|delay|due|job|payload)\//;
+const QUEUE_KEY =
+  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|rate|result)\//;
 
 /**
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to

@@ -3,9 +3,9 @@
 // version therefore never changes, and a claim that comes too late, or comes twice, holds nothing (C15).
 import { asBuffer } from "../base/key-value-forms.js";
 import type { KeyValue } from "../model/key-value.js";
-import type { GetOptions, RequestOptions } from "../options/options.js";
-import type { QueueContext } from "./context.js";
-import { endOf, entryOf, nameOf } from "./layout.js";
+import type { GetOptions } from "../options/options.js";
+import type { QueueReader } from "./context.js";
+import { entryOf, nameOf } from "./layout.js";
 import type { Entry, Layout } from "./layout.js";
 
 export interface Claim {
@@ -17,15 +17,20 @@ export interface Claim {
 
 type ClaimKey = Pick<KeyValue<string>, "key" | "value" | "createRevision">;
 
-/** All claims of a queue, and the shifts whose lease is alive. */
+/** The number of a claim by a worker of 0.3.0 stays below this. Any later worker's is a time in microseconds. */
+const SEQUENCE_MAX = 1e14;
+
+/** All claims of a queue, the shifts whose lease is alive, and the pause. */
 export class Claims {
   /** The revision at which the claims were read. */
   readonly revision: number;
+  isPaused = false;
   readonly #layout: Layout;
   readonly #byKey = new Map<string, Claim>();
   /** The claims that list each version, oldest first. */
   readonly #byVersion = new Map<string, readonly Claim[]>();
-  readonly #liveShifts = new Set<string>();
+  /** The worker of each live shift. A worker of 0.3.0 has left its name empty. */
+  readonly #liveShifts = new Map<string, string>();
 
   constructor(layout: Layout, revision: number, keys: readonly ClaimKey[]) {
     this.#layout = layout;
@@ -33,8 +38,8 @@ export class Claims {
     for (const kv of keys.toSorted((a, b) => a.createRevision - b.createRevision)) this.apply(kv.key, kv);
   }
 
-  static async read({ client, layout }: QueueContext, options: RequestOptions): Promise<Claims> {
-    const range = { start: layout.claim, end: endOf(layout.claimer) };
+  static async read({ client, layout }: QueueReader, options: GetOptions): Promise<Claims> {
+    const range = { start: layout.claim, end: `${layout.paused}\0` };
     const { entries, revision } = await client.getRange(range, options);
     return new Claims(layout, revision, entries);
   }
@@ -46,6 +51,19 @@ export class Claims {
 
   isAlive(shift: string): boolean {
     return this.#liveShifts.has(shift);
+  }
+
+  get workers(): number {
+    return this.#liveShifts.size;
+  }
+
+  /** The number of workers that know nothing of a pause. */
+  get outdatedWorkers(): number {
+    return [...this.#liveShifts.values()].filter((worker) => worker === "").length;
+  }
+
+  workerOf(shift: string): string | null {
+    return this.#liveShifts.get(shift) || null;
   }
 
   /** The answer is meaningful only while the version exists. */
@@ -64,16 +82,20 @@ export class Claims {
 
   /** Applies the change of any key. Returns the claim that it creates, or null. */
   apply(key: string, kv: Omit<ClaimKey, "key"> | null): Claim | null {
-    const { claim, claimer } = this.#layout;
-    if (key.startsWith(claim)) return kv === null ? this.#delete(key) : this.#add(key, kv);
-    if (key.startsWith(claimer)) this.#liveShifts[kv === null ? "delete" : "add"](key.slice(claimer.length));
+    const { claim, claimed, claimer, paused } = this.#layout;
+    if (key.startsWith(claim) || key.startsWith(claimed))
+      return kv === null ? this.#delete(key) : this.#add(key, kv);
+    if (key === paused) this.isPaused = kv !== null;
+    if (!key.startsWith(claimer)) return null;
+    if (kv === null) this.#liveShifts.delete(key.slice(claimer.length));
+    else this.#liveShifts.set(key.slice(claimer.length), asBuffer(kv.value).toString());
     return null;
   }
 
   #add(key: string, kv: Omit<ClaimKey, "key">): Claim | null {
     // A claim whose reply was lost is written again, and keeps its age.
     if (this.#byKey.has(key)) return null;
-    const shift = key.slice(this.#layout.claim.length, key.lastIndexOf("/"));
+    const shift = key.slice(key.indexOf("/", this.#layout.claim.length - 1) + 1, key.lastIndexOf("/"));
     const claim = { key, shift, versions: asBuffer(kv.value).toString().split("\n") };
     this.#byKey.set(key, claim);
     for (const version of claim.versions)
@@ -92,9 +114,15 @@ export class Claims {
   }
 }
 
+/** Returns null for a claim by a worker of 0.3.0. */
+export function claimedAtMsOf({ key }: Claim): number | null {
+  const number = Number(key.slice(key.lastIndexOf("/") + 1));
+  return number > SEQUENCE_MAX ? Math.floor(number / 1000) : null;
+}
+
 /** Reads those of the given versions that still exist. */
 export async function readVersions(
-  { client, layout }: QueueContext,
+  { client, layout }: QueueReader,
   versions: readonly string[],
   options: GetOptions,
 ): Promise<Entry[]> {

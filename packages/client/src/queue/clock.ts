@@ -2,7 +2,10 @@ import { randomBytes } from "node:crypto";
 import { RaftKvError } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/protocol/timers";
 import type { RequestOptions } from "../options/options.js";
+import { pause } from "../recipes/waiting-line.js";
+import { waitWithin } from "../requests/wait-within.js";
 import type { Stream } from "../stream/stream.js";
+import { isOutage } from "./failures.js";
 import { entryName } from "./layout.js";
 
 const FRESH_MS = 30_000;
@@ -57,6 +60,11 @@ export class ClusterClock {
     return Math.ceil(this.#reading.clusterMs + 1 + (performance.now() - this.#reading.sentAt) * (1 + DRIFT));
   }
 
+  /** A time to show to people, which is this machine's own before the first reading. */
+  get shownMs(): number {
+    return Math.floor(this.earliestMs) || Date.now();
+  }
+
   /** Returns a new name for an entry that is due after `delayMs`. With a stale reading, its time may be too early. */
   nameAfter(delayMs: number): string {
     const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
@@ -107,4 +115,26 @@ export class ClusterClock {
     // The next trim makes up for one that fails.
     if (first % TRIM_EVERY === TRIM_EVERY - 1) this.#stream.trim(first).catch(() => {});
   }
+}
+
+/** Refreshes the clock. Other callers share the request, so the options only limit this caller's wait. */
+export async function refreshWithin(clock: ClusterClock, options: RequestOptions): Promise<void> {
+  if (clock.isFresh) return;
+  let isWaiting = true;
+  const read = async (): Promise<void> => {
+    for (let tries = 0; ; tries += 1) {
+      try {
+        return await clock.refresh();
+      } catch (error) {
+        // The shared request has the client's timeout, and this caller may have allowed more time.
+        if (options.timeoutMs === undefined || !isOutage(error)) throw error;
+        await pause(tries, null);
+        if (!isWaiting) return;
+      }
+    }
+  };
+  const reading = read();
+  reading.catch(() => {});
+  const late = (ms: number): string => `the cluster did not tell its time within ${ms} ms`;
+  await waitWithin(reading, options, late).finally(() => (isWaiting = false));
 }

@@ -1,6 +1,7 @@
 import { DEFAULT_LIMITS } from "@raftkv/protocol";
 import type { Limits } from "@raftkv/protocol";
 import type { Bytes } from "../base/bytes.js";
+import type { RangeOptions, RangeResult } from "../kv/range-query.js";
 import type { Range } from "../model/key-range.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { OperationResult, PutFields } from "../model/operations.js";
@@ -10,8 +11,8 @@ import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
 import { ClusterClock } from "./clock.js";
-import type { Isolation } from "./isolation.js";
-import { Layout } from "./layout.js";
+import { Layout, endOf } from "./layout.js";
+import type { Isolation } from "./worker/isolation.js";
 
 /** The public `Client` methods on which queues are built. */
 export interface QueueClient extends RecipeClient {
@@ -20,11 +21,26 @@ export interface QueueClient extends RecipeClient {
   stream(name: string): Stream<string>;
 }
 
+/** The things that it takes to look at a queue. The console reads a node's store through them. */
+export interface QueueReader {
+  readonly client: {
+    get(key: string, options: GetOptions): Promise<KeyValue<string> | null>;
+    getRange(keys: Bounds, options: RangeOptions): Promise<RangeResult<string>>;
+    count(keys: Bounds, options: GetOptions): Promise<number>;
+  };
+  readonly layout: Layout;
+}
+
+/** The keys in [start, end). */
+export interface Bounds {
+  readonly start: string;
+  readonly end: string;
+}
+
 /** The things that the parts of one queue share. */
-export interface QueueContext {
+export interface QueueContext extends QueueReader {
   readonly name: string;
   readonly client: QueueClient;
-  readonly layout: Layout;
   readonly clock: ClusterClock;
   /** The shifts that work on this queue through this client. They share a process, so they crash together. */
   readonly shifts: Set<Isolation>;
@@ -57,4 +73,20 @@ export function queueContext(
 /** Returns the key that a `get` in a transaction has found. */
 export function found(result: OperationResult | undefined): KeyValue | null {
   return result?.kind === "get" ? result.kv : null;
+}
+
+export function prefixed(prefix: string): Bounds {
+  return { start: prefix, end: endOf(prefix) };
+}
+
+/** Reads each page at the latest revision, so that a slow caller never meets a compaction. */
+export async function* pages(client: QueueReader["client"], range: Bounds, options: RangeOptions) {
+  for (let { start } = range; ;) {
+    const page = await client.getRange({ start, end: range.end }, options);
+    const last = page.entries.at(-1);
+    if (last === undefined) return;
+    yield page;
+    if (!page.more) return;
+    start = `${last.key}\0`;
+  }
 }

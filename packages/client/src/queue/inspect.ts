@@ -1,20 +1,15 @@
-// Reads and changes a queue from outside of its workers.
+// Looks at a queue as a whole.
 import type { RaftKvError } from "@raftkv/protocol";
-import { compare, del, get, put } from "../model/operations.js";
-import type { Operation } from "../model/operations.js";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
-import type { RangeOptions } from "../kv/range-query.js";
-import { pause, requestOptionsOf } from "../recipes/waiting-line.js";
-import { waitWithin } from "../requests/wait-within.js";
-import { txn } from "../model/txn.js";
-import { decodeJson } from "../model/schema.js";
-import { isOutage } from "./batcher.js";
+import { requestOptionsOf } from "../recipes/waiting-line.js";
 import { Claims, readVersions } from "./claims.js";
-import { found } from "./context.js";
-import type { QueueClient, QueueContext } from "./context.js";
-import { QUEUES_PREFIX, damagedJob, decodeJob, dueText, encodeJob, endOf } from "./layout.js";
-import type { Layout, StoredJob } from "./layout.js";
+import { refreshWithin } from "./clock.js";
+import { pages, prefixed } from "./context.js";
+import type { QueueClient, QueueContext, QueueReader } from "./context.js";
+import { QUEUES_PREFIX, dueMsOf, dueText, endOf } from "./layout.js";
+import type { Layout } from "./layout.js";
+import { LINES, readyAtMsOf } from "./lines.js";
 
 export interface QueueCounts {
   /** The jobs that are due and have no worker yet. */
@@ -35,32 +30,18 @@ export interface DeadJob {
   readonly data: unknown;
 }
 
-const DEAD_PAGE = 32;
-/** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
-const REMOVAL_OPERATIONS = 7;
-const PURGE_PAGE = 128;
-
-/** Refreshes the clock. Other callers share the request, so the options only limit this caller's wait. */
-export async function refreshWithin({ clock }: QueueContext, options: RequestOptions): Promise<void> {
-  if (clock.isFresh) return;
-  let isWaiting = true;
-  const read = async (): Promise<void> => {
-    for (let tries = 0; ; tries += 1) {
-      try {
-        return await clock.refresh();
-      } catch (error) {
-        // The shared request has the client's timeout, and this caller may have allowed more time.
-        if (options.timeoutMs === undefined || !isOutage(error)) throw error;
-        await pause(tries, null);
-        if (!isWaiting) return;
-      }
-    }
-  };
-  const reading = read();
-  reading.catch(() => {});
-  const late = (ms: number): string => `the cluster did not tell its time within ${ms} ms`;
-  await waitWithin(reading, options, late).finally(() => (isWaiting = false));
+export interface QueueStatus extends QueueCounts {
+  /** The finished jobs that are kept for their `keepMs`. */
+  readonly done: number;
+  readonly paused: boolean;
+  /** The time for which the oldest waiting job has been due, or 0 if none is waiting. */
+  readonly oldestWaitingMs: number;
+  readonly workers: number;
+  /** The number of those workers that run 0.3.0, and so ignore a pause and a rate. */
+  readonly outdatedWorkers: number;
 }
+
+const NAMES_PAGE = 256;
 
 /** Finds each name with one read, which skips the other keys of the queue before it. */
 export async function* listQueues(
@@ -84,46 +65,19 @@ export async function* listQueues(
   }
 }
 
-export async function countJobs(context: QueueContext, options: RequestOptions): Promise<QueueCounts> {
-  const { client, layout } = context;
+/**
+ * Returns the time that separates waiting from delayed jobs. It is this machine's own if the cluster takes no write, for
+ * example from a user who may only read.
+ */
+export async function timeOf(context: QueueContext, options: RequestOptions): Promise<number> {
+  const { client, clock, layout } = context;
+  if (clock.isFresh) return clock.latestMs;
   const { entries } = await client.getRange({ prefix: layout.due }, { ...options, limit: 1 });
   // Reading the time is a write, which must not create a queue that does not exist.
-  const next = dueText((entries.length === 0 ? Date.now() : await timeOrOwn(context, options)) + 1);
-  const claims = await Claims.read(context, options);
-  const then = { ...options, revision: claims.revision };
-  const [counts, active] = await Promise.all([
-    Promise.all(countedRanges(layout, next).map((range) => client.count(range, then))),
-    readVersions(context, claims.heldByLiveShifts(), then),
-  ]);
-  return sumCounts(counts, active, next);
-}
-
-/** Returns the ranges of the due, later, held back and dead entries. `next` is the first time that is not due. */
-export function countedRanges({ dead, delay, due }: Layout, next: string) {
-  return [
-    { start: due, end: due + next },
-    { start: due + next, end: endOf(due) },
-    { start: delay, end: delay + next },
-    { start: dead, end: endOf(dead) },
-  ];
-}
-
-export function sumCounts(
-  [due = 0, later = 0, held = 0, dead = 0]: readonly number[],
-  active: readonly { readonly name: string }[],
-  next: string,
-): QueueCounts {
-  // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
-  const early = active.filter(({ name }) => name >= next).length;
-  const waiting = due - held - (active.length - early);
-  return { waiting, delayed: later + held - early, active: active.length, dead };
-}
-
-/** Falls back on this machine's clock if the cluster takes no write, for example from a user who may only read. */
-async function timeOrOwn(context: QueueContext, options: RequestOptions): Promise<number> {
+  if (entries.length === 0) return Date.now();
   try {
-    await refreshWithin(context, options);
-    return context.clock.latestMs;
+    await refreshWithin(clock, options);
+    return clock.latestMs;
   } catch (error) {
     const { code } = error as Partial<RaftKvError>;
     if (code === "PERMISSION_DENIED" || code === "NO_SPACE" || code === "TOO_LARGE") return Date.now();
@@ -131,148 +85,87 @@ async function timeOrOwn(context: QueueContext, options: RequestOptions): Promis
   }
 }
 
-export async function* listDeadJobs(context: QueueContext, options: RequestOptions): AsyncGenerator<DeadJob> {
-  const { client, layout } = context;
-  for await (const { entries, revision } of pages(client, layout.dead, { ...options, limit: DEAD_PAGE })) {
-    const reads = entries.map(async ({ key, value }): Promise<DeadJob> => {
-      const [id, job] = [key.slice(layout.dead.length), decodeJob(value)];
-      const data = await dataOf(context, id, job, { ...options, revision });
-      const error = job.error ?? "the error is not known";
-      return { id, data, attempts: job.failed, error, diedAtMs: job.diedAtMs ?? 0 };
-    });
-    yield* await Promise.all(reads);
-  }
-}
-
-/** Resolves with undefined if the data is missing or is not JSON. */
-async function dataOf(
-  { client, layout }: QueueContext,
-  id: string,
-  { data }: StoredJob,
-  options: GetOptions,
-): Promise<unknown> {
-  const payload = data.length === 0 ? await client.get(layout.payload + id, options) : null;
-  try {
-    return decodeJson(payload?.value ?? data, null);
-  } catch {
-    return undefined;
-  }
-}
-
-export async function retryJob(context: QueueContext, id: string, options: RequestOptions): Promise<boolean> {
-  const { client, clock, layout } = context;
-  const deadKey = layout.dead + id;
-  for (;;) {
-    const { results, revision } = await client.txn().then(get(deadKey)).commit(options);
-    const kv = found(results[0]);
-    if (kv === null) return false;
-    const job = decodeJob(kv.value);
-    if ((await dataOf(context, id, job, { ...options, revision })) === undefined) throw damagedJob(id);
-    await refreshWithin(context, options);
-    const { succeeded } = await client
-      .txn()
-      .if(compare(deadKey).modRevision.equals(kv.modRevision))
-      .then(...revival(layout, id, job, clock.nameAfter(0)))
-      .commit(options);
-    if (succeeded) return true;
-  }
-}
-
-/** Gives a dead job all its attempts again, in a new entry called `name`. */
-export function revival(
-  { dead, due, job }: Layout,
-  id: string,
-  stored: StoredJob,
-  name: string,
-): Operation[] {
-  const value = encodeJob({ ...stored, id, failed: 0, error: null, diedAtMs: null });
-  return [del(dead + id), put(job + id, name), put(due + name, value)];
-}
-
-export async function removeJob(
-  context: QueueContext,
-  id: string,
+export async function countJobs(
+  reader: QueueReader,
+  claims: Claims,
+  nowMs: number,
   options: RequestOptions,
-): Promise<boolean> {
-  const { client, layout } = context;
-  for (;;) {
-    const { results } = await client
-      .txn()
-      .then(get(layout.job + id), get(layout.due + id))
-      .commit(options);
-    const [pointer, first] = [found(results[0]), found(results[1])];
-    // A job without a key under `job` is still in its first entry, whose name is the id.
-    const kv = pointer ?? (first !== null && decodeJob(first.value).id === null ? first : null);
-    if (kv === null) return false;
-    const { succeeded } = await client
-      .txn()
-      .if(compare(kv.key).modRevision.equals(kv.modRevision))
-      .then(...removal(layout, id, pointer?.text() ?? id))
-      .commit(options);
-    if (succeeded) return true;
-  }
+): Promise<QueueCounts> {
+  const then = { ...options, revision: claims.revision };
+  const [counts, active] = await Promise.all([
+    Promise.all(
+      countedRanges(reader.layout, nowMs).map(({ start, end }) => reader.client.count({ start, end }, then)),
+    ),
+    readVersions(reader, claims.heldByLiveShifts(), then),
+  ]);
+  return sumCounts(counts, active, nowMs);
 }
 
-export async function purgeJobs(
-  context: QueueContext,
-  which: "dead" | "all",
+/** Returns the ranges of the dead jobs, and of the due, later and held back entries of each line. */
+export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
+  const next = dueText(nowMs + 1);
+  const ofLines = LINES.flatMap(({ end, start }) => [
+    { kind: "due", start: due + start, end: due + start + next },
+    { kind: "later", start: due + start + next, end: due + end },
+    { kind: "held", start: delay + start, end: delay + start + next },
+  ]);
+  return [{ kind: "dead", ...prefixed(dead) }, ...ofLines];
+}
+
+/** `counts` has the number of keys in each of `countedRanges`. */
+export function sumCounts(
+  [dead = 0, ...counts]: readonly number[],
+  active: readonly { readonly name: string }[],
+  nowMs: number,
+): QueueCounts {
+  const sum = (kind: number): number => LINES.reduce((all, _, at) => all + (counts[3 * at + kind] ?? 0), 0);
+  const [due, later, held] = [sum(0), sum(1), sum(2)];
+  // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
+  const early = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
+  const waiting = due - held - (active.length - early);
+  return { waiting, delayed: later + held - early, active: active.length, dead };
+}
+
+export async function readStatus(
+  reader: QueueReader,
+  nowMs: number,
   options: RequestOptions,
+): Promise<QueueStatus> {
+  const claims = await Claims.read(reader, options);
+  const then = { ...options, revision: claims.revision };
+  const [counts, done, ...readyAtMs] = await Promise.all([
+    countJobs(reader, claims, nowMs, options),
+    reader.client.count(prefixed(reader.layout.result), then),
+    // The entries at the time 0 may be younger than those behind them, so each line is searched in two parts.
+    ...LINES.flatMap(({ start }) => [
+      firstReadyAtMs(reader, claims, [start, start + dueText(1)], then),
+      firstReadyAtMs(reader, claims, [start + dueText(1), start + dueText(nowMs + 1)], then),
+    ]),
+  ]);
+  const { isPaused: paused, outdatedWorkers, workers } = claims;
+  const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
+  return { ...counts, done, paused, oldestWaitingMs, workers, outdatedWorkers };
+}
+
+/** Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. */
+async function firstReadyAtMs(
+  { client, layout: { delay, due } }: QueueReader,
+  claims: Claims,
+  [from, to]: readonly [string, string],
+  then: GetOptions,
 ): Promise<number> {
-  const { client, clock, layout, limits } = context;
-  const limit = Math.max(1, Math.min(PURGE_PAGE, Math.floor(limits().operationsInTxn / REMOVAL_OPERATIONS)));
-  const revisionNow = async (): Promise<number> =>
-    (await client.txn().then(get(layout.job)).commit(options)).revision;
-  const startRevision = await revisionNow();
-  let removed = 0;
-  for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
-    for await (const { entries } of pages(client, prefix, { ...options, limit })) {
-      const removals = entries.map(({ key, value }) => {
-        const rest = key.slice(prefix.length);
-        const keys =
-          prefix === layout.due
-            ? removal(layout, decodeJob(value).id ?? rest, rest)
-            : removal(layout, rest, "");
-        return txn()
-          .if(compare(key).version.greaterThan(0))
-          .then(...keys);
-      });
-      const { results } = await client
-        .txn()
-        .then(...removals)
-        .commit(options);
-      removed += results.filter((result) => result.kind === "txn" && result.succeeded).length;
-    }
+  const names = { ...then, keysOnly: true };
+  const range = { start: due + from, end: due + to };
+  for await (const { entries } of pages(client, range, { ...names, limit: NAMES_PAGE })) {
+    const free = entries.flatMap(({ key, modRevision }) => {
+      const name = key.slice(due.length);
+      return claims.isAlive(claims.holderOf(`${name} ${modRevision}`)?.shift ?? "") ? [] : [name];
+    });
+    if (free.length === 0) continue;
+    const delays = await client.getRange({ start: delay + free[0], end: `${delay}${free.at(-1)}\0` }, names);
+    const held = new Set(delays.entries.map(({ key }) => key));
+    const first = free.find((name) => !held.has(delay + name));
+    if (first !== undefined) return readyAtMsOf(first);
   }
-  if (which === "dead") return removed;
-  // A job that has failed or was retried meanwhile has a new entry, which the pass may have missed.
-  const moved = { ...options, limit, keysOnly: true, maxCreateRevision: await revisionNow() };
-  for await (const { entries } of pages(client, layout.job, moved))
-    for (const { key } of entries)
-      if (await removeJob(context, key.slice(layout.job.length), options)) removed += 1;
-  // A claim from before the purge lists only entries that are gone now.
-  const spent = { ...moved, maxCreateRevision: startRevision };
-  for await (const { entries } of pages(client, layout.claim, spent))
-    await client
-      .txn()
-      .then(...entries.map(({ key }) => del(key)))
-      .commit(options);
-  await clock.erase(options);
-  return removed;
-}
-
-/** Deletes every key that a job can have. `name` is that of its entry, and is empty for a dead job. */
-function removal({ dead, delay, due, job, payload }: Layout, id: string, name: string): Operation[] {
-  return [job + id, payload + id, dead + id, due + name, delay + name].map((key) => del(key));
-}
-
-/** Reads each page at the latest revision, so that a slow caller never meets a compaction. */
-async function* pages(client: QueueClient, prefix: string, options: RangeOptions) {
-  for (let start = prefix; ;) {
-    const page = await client.getRange({ start, end: endOf(prefix) }, options);
-    const last = page.entries.at(-1);
-    if (last === undefined) return;
-    yield page;
-    if (!page.more) return;
-    start = `${last.key}\0`;
-  }
+  return Infinity;
 }

@@ -2,6 +2,10 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { asBuffer } from "../base/key-value-forms.js";
 import type { KeyValue } from "../model/key-value.js";
+import { extrasOf, isEmpty } from "./extras.js";
+import type { Extras } from "./extras.js";
+
+export { errorText } from "./failures.js";
 
 export const QUEUES_PREFIX = "queues/";
 const VERSION = "v1";
@@ -10,39 +14,52 @@ const DUE_DIGITS = 15;
 const ORDER_DIGITS = 12;
 const ENTRY = new RegExp(`^\\d{${DUE_DIGITS}}-[0-9a-z]{${ORDER_DIGITS}}-[0-9a-f]{16}$`);
 const NEWLINE = 0x0a;
-const ERROR_CHARACTERS_MAX = 2_000;
 /** Larger data is stored apart from its entry, because every worker reads every entry. */
 const INLINE_BYTES_MAX = 1_024;
 /** The longest header without an error, in which every character of the id is escaped. */
 const HEADER_BYTES_MAX = 600;
 
 /**
- * The key prefixes of one queue. An entry's name follows `due` and `delay`, a shift's name follows `claim` and
- * `claimer`, and a job's id follows the others.
+ * The key prefixes of one queue. An entry's name follows `due` and `delay`, and its version follows `progress`. A shift's
+ * name follows `claim`, `claimed` and `claimer`. A job's id follows `dead`, `job`, `payload` and `result`.
  */
 export class Layout {
   readonly claim: string;
+  /** The claims on entries that are reserved for newer workers. A worker of 0.3.0 does not see them (C17). */
+  readonly claimed: string;
   readonly claimer: string;
+  /** This key exists while the queue is paused. It follows the claims, so that one read and one watch cover both. */
+  readonly paused: string;
+  readonly cron: string;
   readonly dead: string;
   readonly delay: string;
   readonly due: string;
   readonly job: string;
   readonly payload: string;
+  readonly progress: string;
+  readonly rate: string;
+  readonly result: string;
   /** The name of the stream that reveals the cluster's time. */
   readonly time: string;
-  /** The keys that workers watch. The range leaves out the payloads. */
+  /** The keys that workers watch. The range leaves out payloads, progress, permits and results. */
   readonly watched: { readonly start: string; readonly end: string };
 
   /** `namespace` is only for readers that see whole keys. A namespaced client adds its prefix by itself. */
   constructor(name: string, namespace = "") {
     const root = `${namespace}${QUEUES_PREFIX}${name}/${VERSION}/`;
     this.claim = `${root}claim/`;
+    this.claimed = `${root}claimed/`;
     this.claimer = `${root}claimer/`;
+    this.paused = `${root}control/paused`;
+    this.cron = `${root}cron/`;
     this.dead = `${root}dead/`;
     this.delay = `${root}delay/`;
     this.due = `${root}due/`;
     this.job = `${root}job/`;
     this.payload = `${root}payload/`;
+    this.progress = `${root}progress/`;
+    this.rate = `${root}rate/`;
+    this.result = `${root}result/`;
     this.time = `${root}time`;
     this.watched = { start: this.claim, end: endOf(this.due) };
   }
@@ -67,7 +84,8 @@ export function isEntryName(text: string): boolean {
 }
 
 export function dueMsOf(name: string): number {
-  return Number(name.slice(0, DUE_DIGITS)) || 0;
+  const start = name.indexOf("/") + 1;
+  return Number(name.slice(start, start + DUE_DIGITS)) || 0;
 }
 
 /** One version of a key under `due`. It stands for one attempt, because every outcome deletes or rewrites the key. */
@@ -87,7 +105,7 @@ export function nameOf(version: string): string {
   return version.slice(0, version.indexOf(" "));
 }
 
-/** The value of a key under `due` or `dead`. */
+/** The value of a key under `due`, `dead` or `result`. */
 export interface StoredJob {
   /** The job's id, which then has a key under `job`. If this is null, the id is the name of the entry. */
   readonly id: string | null;
@@ -97,11 +115,13 @@ export interface StoredJob {
   readonly backoffMs: number;
   /** The error of the last attempt that failed. */
   readonly error: string | null;
+  /** The time at which a dead job died, or a done job finished. */
   readonly diedAtMs: number | null;
   /** The job's data as JSON. It is empty if the data is under `payload`. */
   readonly data: Uint8Array;
   /** The number of attempts in a row, up to the last one, during which the worker died. */
   readonly crashes?: number;
+  readonly extras?: Extras | undefined;
   /** This is set if the header could not be read. It is not stored. */
   readonly isDamaged?: true;
 }
@@ -125,16 +145,17 @@ export function isInline(data: Uint8Array, { valueBytes }: { readonly valueBytes
 }
 
 export function encodeJob(job: StoredJob): Uint8Array {
-  const { attempts, backoffMs, crashes = 0, data, diedAtMs, error, failed, id } = job;
-  const fields = [id, failed, attempts, backoffMs, error, diedAtMs];
+  const { attempts, backoffMs, crashes = 0, data, diedAtMs, error, extras, failed, id } = job;
+  const fields: unknown[] = [id, failed, attempts, backoffMs, error, diedAtMs];
+  if (!isEmpty(extras)) fields.push(crashes, extras);
   // Every failed attempt of a job without an error was a crash, so only a job with an error needs the count.
-  if (crashes > 0 && error !== null) fields.push(crashes);
+  else if (crashes > 0 && error !== null) fields.push(crashes);
   return Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]);
 }
 
 export function decodeJob(value: Uint8Array): StoredJob {
   const end = value.indexOf(NEWLINE);
-  const [id, failed, attempts, backoffMs, error, diedAtMs, crashes] = fieldsOf(
+  const [id, failed, attempts, backoffMs, error, diedAtMs, crashes, extras] = fieldsOf(
     asBuffer(value).toString("utf8", 0, end),
   );
   const data = value.subarray(end + 1);
@@ -147,26 +168,13 @@ export function decodeJob(value: Uint8Array): StoredJob {
     error: typeof error === "string" ? error : null,
     diedAtMs: isCount(diedAtMs) ? diedAtMs : null,
     crashes: typeof error !== "string" ? failed : isCount(crashes) ? crashes : 0,
+    extras: typeof extras === "object" && extras !== null ? extrasOf(extras) : undefined,
     data,
   };
 }
 
 export function damagedJob(id: string): RaftKvError {
   return new RaftKvError("INVALID_VALUE", `the stored job ${JSON.stringify(id)} is damaged`);
-}
-
-/** Describes whatever a handler has thrown, in a text that is short enough to store. */
-export function errorText(error: unknown): string {
-  let text: string;
-  try {
-    const { message, name } = Object(error) as Partial<Error>;
-    if (error instanceof RaftKvError) text = `${error.code}: ${error.message}`;
-    else if (typeof message === "string") text = message || String(name);
-    else text = typeof error === "string" ? error : JSON.stringify(error) || typeof error;
-  } catch {
-    text = "the handler threw a value that cannot be printed";
-  }
-  return text.length > ERROR_CHARACTERS_MAX ? `${text.slice(0, ERROR_CHARACTERS_MAX)}…` : text;
 }
 
 function fieldsOf(json: string): readonly unknown[] {

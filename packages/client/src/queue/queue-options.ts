@@ -1,12 +1,16 @@
-import { TTL_MS_MAX } from "@raftkv/protocol";
+import { DEADLINE_MS_MAX, TTL_MS_MAX } from "@raftkv/protocol";
 import { invalid } from "../base/invalid.js";
 import { toBytes } from "../base/bytes.js";
 import { OptionNames } from "../options/option-names.js";
 import type { NamesOf } from "../options/option-names.js";
 import { REQUEST_NAMES, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
+import { warnOfOption } from "../options/refusal.js";
 import type { Stm } from "../recipes/stm-attempt.js";
 import type { Schema } from "../model/schema.js";
+import { PRIORITIES } from "./extras.js";
+import type { Priority } from "./extras.js";
+import type { JobState } from "./job-info.js";
 
 export interface QueueOptions<Input = unknown, Output = Input> {
   /** Checks a job's data when the job is added, and again before a handler gets it. */
@@ -22,6 +26,23 @@ export interface JobOptions {
   readonly attempts?: number | undefined;
   /** The pause after the first failed attempt. Each further failure doubles it, up to an hour. Defaults to 1,000. */
   readonly backoffMs?: number | undefined;
+  /** A job begins only while none of a higher priority is waiting. Defaults to "normal". */
+  readonly priority?: Priority | undefined;
+  /** The time for which the finished job and its result are kept. By default a finished job is removed. */
+  readonly keepMs?: number | undefined;
+}
+
+export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" | "delayMs"> {
+  /** Five fields, or six with the seconds in front. */
+  readonly cron: string;
+  /** An IANA name such as "Europe/Oslo". Defaults to "UTC". */
+  readonly timeZone?: string | undefined;
+  /** The data of every job. Defaults to null. */
+  readonly data?: Data | undefined;
+}
+
+export interface JobListOptions extends RequestOptions {
+  readonly state: JobState;
 }
 
 export interface Job<Data = unknown> {
@@ -31,8 +52,19 @@ export interface Job<Data = unknown> {
   readonly attempt: number;
   /** The number of attempts that the job may have. */
   readonly attempts: number;
-  /** Aborts when the job is removed or the worker loses its lease. The attempt's writes are then discarded. */
+  /** The Unix time for which a schedule has added this job, or null. */
+  readonly scheduledAtMs: number | null;
+  /** The number of the schedule's later times that had passed by then, and have no job of their own. */
+  readonly missed: number;
+  /** Aborts when the job is removed, its time is up or the worker loses its lease. The attempt's writes are then discarded. */
   readonly signal: AbortSignal;
+  /**
+   * Makes the job wait for `delayMs` once the handler has returned. The attempt is not counted, and its writes are discarded.
+   * @throws {RaftKvError} INVALID_ARGUMENT.
+   */
+  readonly postpone: (delayMs: number) => void;
+  /** Shows a JSON value of up to 1 KiB to `queue.get`. It is sent in the background. @throws {RaftKvError} INVALID_VALUE. */
+  readonly progress: (value: unknown) => void;
 }
 
 /** Does one job. The writes to `tx` are committed with the end of the job. The attempt fails if the handler throws. */
@@ -51,18 +83,49 @@ export interface WorkerOptions {
   readonly ttlSeconds?: number | undefined;
   /** Called for each failed attempt and each failed request. The default emits a process warning. */
   readonly onError?: WorkerErrorListener | undefined;
+  /** An attempt that takes longer is aborted and fails, and its place is free again. By default there is no limit. */
+  readonly timeLimitMs?: number | undefined;
+  /** All workers that give this rate together begin at most `max` attempts in each window of `perMs`. */
+  readonly rate?: Rate | undefined;
 }
 
-const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, attempts: true, backoffMs: true };
-export const QUEUE_OPTIONS = new OptionNames<QueueOptions<unknown, unknown>>({ schema: true });
-export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES);
-export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>({ ...JOB_NAMES, ...REQUEST_NAMES });
-export const WORKER_OPTIONS = new OptionNames<WorkerOptions>({
-  concurrency: true,
-  ttlSeconds: true,
-  onError: true,
-});
+export interface Rate {
+  readonly max: number;
+  readonly perMs: number;
+}
 
+export interface WorkerCloseOptions {
+  /** After this time the handlers are aborted, and their jobs return without losing an attempt. By default they may finish. */
+  readonly graceMs?: number | undefined;
+}
+
+const KEPT_NAMES = { attempts: true, backoffMs: true, priority: true, keepMs: true } as const;
+const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...KEPT_NAMES };
+const TIME_LIMIT =
+  'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
+const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
+const OF_JOBS = { recent: ["priority", "keepMs"], hints: TIME_HINTS };
+const STRICT = { isStrict: true };
+
+export const QUEUE_OPTIONS = new OptionNames<QueueOptions<unknown, unknown>>({ schema: true });
+export const JOB_OPTIONS = new OptionNames<JobOptions>(JOB_NAMES, OF_JOBS);
+export const ADD_OPTIONS = new OptionNames<JobOptions & RequestOptions>(
+  { ...JOB_NAMES, ...REQUEST_NAMES },
+  OF_JOBS,
+);
+export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
+  { concurrency: true, ttlSeconds: true, onError: true, timeLimitMs: true, rate: true },
+  { recent: ["timeLimitMs", "rate"], hints: TIME_HINTS },
+);
+export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>(
+  { cron: true, timeZone: true, data: true, ...KEPT_NAMES, ...REQUEST_NAMES },
+  STRICT,
+);
+export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES }, STRICT);
+export const CONTROL_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, STRICT);
+
+/** A shorter window would be over before its permits arrive. */
+const WINDOW_MS_MIN = 100;
 const NAME_BYTES_MAX = 256;
 
 /** Checks a queue's name or a job's id. Both become parts of keys and are printed in lists. */
@@ -82,9 +145,53 @@ function shown(value: unknown): string {
   return typeof value === "string" ? `the string ${JSON.stringify(value)}` : String(value);
 }
 
-export function toDuration(name: string, value: number): number {
-  if (Number.isFinite(value) && value >= 0 && value <= TTL_MS_MAX) return Math.ceil(value);
-  throw invalid(`${name} is ${shown(value)}: allowed is 0 to ${TTL_MS_MAX} milliseconds`);
+export function toDuration(name: string, value: number, { min = 0, max = TTL_MS_MAX } = {}): number {
+  if (Number.isFinite(value) && value >= min && value <= max) return Math.ceil(value);
+  throw invalid(`${name} is ${shown(value)}: allowed is ${min} to ${max} milliseconds`);
+}
+
+/** Checks a duration that a timer of this process measures. */
+export function toTimerMs(name: string, value: number, min: number): number {
+  return toDuration(name, value, { min, max: DEADLINE_MS_MAX });
+}
+
+export function toChoice<Choice>(name: string, value: Choice, choices: readonly Choice[]): Choice {
+  if (choices.includes(value)) return value;
+  throw invalid(
+    `${name} is ${shown(value)}: allowed are ${choices.map((one) => JSON.stringify(one)).join(", ")}`,
+  );
+}
+
+/** Returns undefined for the default, which is not stored. */
+export function toPriority(value: Priority): Priority | undefined {
+  return toChoice("priority", value, PRIORITIES) === "normal" ? undefined : value;
+}
+
+/** Returns undefined if the finished job is not kept. */
+export function toKeepMs(value: number): number | undefined {
+  return toDuration("keepMs", value) || undefined;
+}
+
+export function toRate({ max, perMs }: Rate): Rate {
+  return {
+    max: toAmount("rate.max", max, Number.MAX_SAFE_INTEGER),
+    perMs: toDuration("rate.perMs", perMs, { min: WINDOW_MS_MIN, max: DEADLINE_MS_MAX }),
+  };
+}
+
+/** Checks an option that 0.3.0 ignored. Programs of that release must keep running, so a bad value only warns. */
+export function ifValid<Given, Checked>(
+  call: string,
+  value: Given | null | undefined,
+  check: (value: Given) => Checked,
+): Checked | undefined {
+  if (value === undefined || value === null) return undefined;
+  try {
+    return check(value);
+  } catch (error) {
+    warnOfOption(`${call}() ignores an option, because ${(error as Error).message}`);
+    return undefined;
+  }
 }
 
 export function toAmount(name: string, value: number, max: number): number {

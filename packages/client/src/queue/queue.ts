@@ -1,33 +1,70 @@
 import { invalid } from "../base/invalid.js";
-import { compare, put } from "../model/operations.js";
 import type { JobOperation } from "../model/operations.js";
 import { NO_OPTIONS } from "../options/option-names.js";
-import { REQUEST_OPTIONS } from "../options/options.js";
+import { REQUEST_OPTIONS, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
 import { refuseOption } from "../options/refusal.js";
 import { selectsPart } from "../options/restricting-fields.js";
 import { requestOptionsOf } from "../recipes/waiting-line.js";
 import type { StreamContext } from "../reading/stream-context.js";
-import { toOperation, txn } from "../model/txn.js";
 import { encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
+import { fitsEntry, jobOperation } from "./adding.js";
+import type { NewJob } from "./adding.js";
+import {
+  deleteKey,
+  pauseQueue,
+  promoteJob,
+  purgeJobs,
+  removeJob,
+  retryAllJobs,
+  retryJob,
+} from "./changes.js";
+import { Claims } from "./claims.js";
+import { refreshWithin } from "./clock.js";
 import { queueContext } from "./context.js";
 import type { QueueClient, QueueContext } from "./context.js";
-import { countJobs, listDeadJobs, purgeJobs, refreshWithin, removeJob, retryJob } from "./inspect.js";
-import type { DeadJob, QueueCounts } from "./inspect.js";
-import { NO_DATA, encodeJob, isEntryName, isInline } from "./layout.js";
-import type { StoredJob } from "./layout.js";
-import { ADD_OPTIONS, JOB_OPTIONS, QUEUE_OPTIONS } from "./queue-options.js";
-import { toAmount, toDuration, toName, toQueueName } from "./queue-options.js";
-import type { JobHandler, JobOptions, QueueOptions, WorkerOptions } from "./queue-options.js";
-import { Worker, warnOfMisuse } from "./worker.js";
+import { currentTrace } from "./diagnostics.js";
+import { isEmpty } from "./extras.js";
+import type { Extras } from "./extras.js";
+import { countJobs, readStatus, timeOf } from "./inspect.js";
+import type { DeadJob, QueueCounts, QueueStatus } from "./inspect.js";
+import { JOB_STATES, readJob, readJobs } from "./job-info.js";
+import type { JobInfo } from "./job-info.js";
+import { encodeJob } from "./layout.js";
+import { nameInLine } from "./lines.js";
+import {
+  ADD_OPTIONS,
+  CONTROL_OPTIONS,
+  JOB_OPTIONS,
+  LIST_OPTIONS,
+  QUEUE_OPTIONS,
+  SCHEDULE_OPTIONS,
+} from "./queue-options.js";
+import {
+  ifValid,
+  toAmount,
+  toChoice,
+  toDuration,
+  toKeepMs,
+  toName,
+  toPriority,
+  toQueueName,
+} from "./queue-options.js";
+import type {
+  JobHandler,
+  JobListOptions,
+  JobOptions,
+  QueueOptions,
+  ScheduleOptions,
+  WorkerOptions,
+} from "./queue-options.js";
+import { declareSchedule, listSchedules } from "./schedules.js";
+import type { Schedule } from "./schedules.js";
+import { Worker, warnOfMisuse } from "./worker/worker.js";
 
 const DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 const ATTEMPTS_MAX = 1_000_000;
-
-interface NewJob extends StoredJob {
-  readonly delayMs: number;
-}
 
 function isJobOperation(data: unknown): boolean {
   return typeof data === "object" && data !== null && "nested" in data && "asText" in data && "op" in data;
@@ -36,6 +73,8 @@ function isJobOperation(data: unknown): boolean {
 /** A durable queue of jobs, which any number of programs may add to and work on (C15). */
 export class Queue<Input = unknown, Output = Input> {
   readonly name: string;
+  /** The prefix of the client's namespace, which is empty outside of one. */
+  readonly namespace: string;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
   #hasWarned = false;
@@ -49,6 +88,7 @@ export class Queue<Input = unknown, Output = Input> {
   ) {
     QUEUE_OPTIONS.check("queue", options);
     this.name = toQueueName(name);
+    this.namespace = Buffer.from(shared.stm.prefix, "latin1").toString();
     this.#schema = toSchema(options.schema);
     this.#context = queueContext(client, shared, name);
   }
@@ -66,19 +106,21 @@ export class Queue<Input = unknown, Output = Input> {
       this.#hasWarned = true;
       warnOfMisuse(this.name, "add() got the result of job(), and stores it as data: pass the data itself");
     }
-    const job = this.#check(data, options);
+    const job = this.#newJob("add", data, options);
     const request = requestOptionsOf(options);
     // A stale reading is good enough to order a job that has no delay.
-    if (job.delayMs > 0 || this.#context.clock.earliestMs === 0) await refreshWithin(this.#context, request);
+    if (job.delayMs > 0 || this.#context.clock.earliestMs === 0)
+      await refreshWithin(this.#context.clock, request);
     else this.#refreshSoon();
-    const { client, clock, layout, limits } = this.#context;
+    const { client, clock, layout } = this.#context;
     const id = clock.nameAfter(job.delayMs);
-    if (job.id === null && isInline(job.data, limits()) && (job.delayMs === 0 || clock.isFresh)) {
+    const isPlain = job.id === null && nameInLine(id, job.extras) === id;
+    if (isPlain && fitsEntry(this.#context, job) && (job.delayMs === 0 || clock.isFresh)) {
       // The job needs only its entry, whose name is new, so a plain put is enough.
       await client.put(layout.due + id, encodeJob(job), request);
       return { id, added: true };
     }
-    const operation = this.#operation(job);
+    const operation = jobOperation(this.#context, job);
     const { results } = await client.txn().then(operation).commit(request);
     return { id: operation.id, added: results[0]?.kind === "txn" && results[0].succeeded };
   }
@@ -90,7 +132,7 @@ export class Queue<Input = unknown, Output = Input> {
    */
   job(data: Input, options: JobOptions = NO_OPTIONS): JobOperation {
     JOB_OPTIONS.check("job", options);
-    const operation = this.#operation(this.#check(data, options));
+    const operation = jobOperation(this.#context, this.#newJob("job", data, options));
     this.#refreshSoon();
     return operation;
   }
@@ -103,13 +145,44 @@ export class Queue<Input = unknown, Output = Input> {
   /** Counts the jobs in each state, at one revision. Fails like `get`. */
   async counts(options: RequestOptions = NO_OPTIONS): Promise<QueueCounts> {
     REQUEST_OPTIONS.check("counts", options);
-    return countJobs(this.#context, requestOptionsOf(options));
+    const request = requestOptionsOf(options);
+    const nowMs = await timeOf(this.#context, request);
+    return countJobs(this.#context, await Claims.read(this.#context, request), nowMs, request);
+  }
+
+  /** Returns the counts, the age of the oldest waiting job, the pause and the workers, at one revision. Fails like `get`. */
+  async status(options: RequestOptions = NO_OPTIONS): Promise<QueueStatus> {
+    const request = checked("status", options);
+    return readStatus(this.#context, await timeOf(this.#context, request), request);
+  }
+
+  /** Returns null if the queue has no such job, which is so for a finished one without `keepMs`. Fails like `client.get`. */
+  async get(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
+    const [name, request] = [toName("job's id", id), checked("get", options)];
+    return readJob(this.#context, name, await timeOf(this.#context, request), request);
+  }
+
+  /** Lists the jobs of one state, page by page. Fails like `get`. */
+  async *list(options: JobListOptions): AsyncGenerator<JobInfo, void, undefined> {
+    LIST_OPTIONS.check("list", options);
+    const state = toChoice("state", options?.state, JOB_STATES);
+    const request = requestOptionsOf(options);
+    yield* readJobs(this.#context, state, await timeOf(this.#context, request), request);
   }
 
   /** Lists the jobs that have used up their attempts, in the order of their ids. Fails like `get`. */
   async *dead(options: RequestOptions = NO_OPTIONS): AsyncGenerator<DeadJob, void, undefined> {
     REQUEST_OPTIONS.check("dead", options);
-    yield* listDeadJobs(this.#context, requestOptionsOf(options));
+    for await (const job of readJobs(this.#context, "dead", 0, requestOptionsOf(options))) {
+      const { data, error, failures, id, sinceMs } = job;
+      yield {
+        id,
+        data,
+        attempts: failures,
+        error: error ?? "the error is not known",
+        diedAtMs: sinceMs ?? 0,
+      };
+    }
   }
 
   /** Gives a dead job all its attempts again. Returns false if no dead job has this id. Fails like `put`. */
@@ -118,22 +191,70 @@ export class Queue<Input = unknown, Output = Input> {
     return retryJob(this.#context, toName("job's id", id), requestOptionsOf(options));
   }
 
+  /** Retries every dead job whose data is intact, in several transactions, and returns their number. Fails like `put`. */
+  async retryAll(options: RequestOptions = NO_OPTIONS): Promise<number> {
+    return retryAllJobs(this.#context, checked("retryAll", options));
+  }
+
+  /** Ends the delay or backoff of a job. Returns false if no delayed job has this id. Fails like `put`. */
+  async promote(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
+    return promoteJob(this.#context, toName("job's id", id), checked("promote", options));
+  }
+
   /** Removes a job in any state. Returns false if there is none. An active job's writes are discarded. */
   async remove(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     REQUEST_OPTIONS.check("remove", options);
     return removeJob(this.#context, toName("job's id", id), requestOptionsOf(options));
   }
 
-  /** Removes the dead jobs or all jobs, in several transactions, and returns their number. Fails like `put`. */
-  async purge(which: "dead" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
+  /** Removes the dead, the done or all jobs, in several transactions, and returns their number. Fails like `put`. */
+  async purge(which: "dead" | "done" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
     const part = Object.keys(Object(options) as object).find(
       (name) => name !== "prefix" && selectsPart(options, name),
     );
     if (part !== undefined) refuseOption(`purge() has no option "${part}": it removes all such jobs`);
     REQUEST_OPTIONS.check("purge", options);
-    if (which !== "dead" && which !== "all")
-      throw invalid(`purge() takes "dead" or "all", not ${JSON.stringify(which)}`);
+    if (which !== "dead" && which !== "done" && which !== "all")
+      throw invalid(`purge() takes "dead", "done" or "all", not ${JSON.stringify(which)}`);
     return purgeJobs(this.#context, which, requestOptionsOf(options));
+  }
+
+  /**
+   * Keeps all workers from beginning jobs until `resume`. Running jobs go on, and jobs can still be added (C18).
+   * @throws {RaftKvError} NOT_UPGRADED if the queue has a worker of 0.3.0, and the errors of `put`.
+   */
+  async pause(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    await pauseQueue(this.#context, checked("pause", options));
+  }
+
+  /** Ends a pause. Fails like `put`. */
+  async resume(options: RequestOptions = NO_OPTIONS): Promise<void> {
+    await deleteKey(this.#context, this.#context.layout.paused, checked("resume", options));
+  }
+
+  /**
+   * Makes the workers add a job at each time of a cron expression (C19). Returns false if the schedule was already as given.
+   * @throws {RaftKvError} INVALID_ARGUMENT, INVALID_VALUE, and the errors of `put`.
+   */
+  async schedule(name: string, options: ScheduleOptions<Input> & RequestOptions): Promise<boolean> {
+    SCHEDULE_OPTIONS.check("schedule", options);
+    const cron = toText("cron", options?.cron);
+    const { attempts, backoffMs, data = null, keepMs = 0, priority = "normal", timeZone = "UTC" } = options;
+    const extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs) };
+    const job = encodeJob(this.#check(data, { attempts, backoffMs }, extras));
+    const wanted = { cron, timeZone: toText("timeZone", timeZone), job };
+    return declareSchedule(this.#context, toName("schedule's name", name), wanted, requestOptionsOf(options));
+  }
+
+  /** Removes a schedule, but not the jobs that it has added. Returns false if there is none. Fails like `put`. */
+  async unschedule(name: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
+    const key = this.#context.layout.cron + toName("schedule's name", name);
+    return deleteKey(this.#context, key, checked("unschedule", options));
+  }
+
+  /** Lists the schedules in the order of their names. Fails like `get`. */
+  async *schedules(options: RequestOptions = NO_OPTIONS): AsyncGenerator<Schedule, void, undefined> {
+    yield* listSchedules(this.#context, checked("schedules", options));
   }
 
   /** The reading only helps to place later jobs, which are correct without it. */
@@ -142,7 +263,15 @@ export class Queue<Input = unknown, Output = Input> {
     if (!clock.isFresh) clock.refresh().catch(() => {});
   }
 
-  #check(data: Input, options: JobOptions): NewJob {
+  #newJob(call: string, data: Input, options: JobOptions): NewJob {
+    return this.#check(data, options, {
+      priority: ifValid(call, options.priority, toPriority),
+      keepMs: ifValid(call, options.keepMs, toKeepMs),
+      trace: currentTrace(this.name),
+    });
+  }
+
+  #check(data: unknown, options: JobOptions, extras: Extras): NewJob {
     return {
       id: options.id === undefined ? null : toName("job's id", options.id),
       data: Buffer.from(encodeJson(data, this.#schema)),
@@ -152,29 +281,12 @@ export class Queue<Input = unknown, Output = Input> {
       failed: 0,
       error: null,
       diedAtMs: null,
+      extras: isEmpty(extras) ? undefined : extras,
     };
   }
+}
 
-  #operation(job: NewJob): JobOperation {
-    const { clock, layout } = this.#context;
-    const { data, delayMs } = job;
-    const name = clock.nameAfter(delayMs);
-    const id = job.id ?? name;
-    const isLarge = !isInline(data, this.#context.limits());
-    const writes = [put(layout.due + name, encodeJob(isLarge ? { ...job, data: NO_DATA } : job))];
-    if (isLarge) writes.push(put(layout.payload + id, data));
-    if (job.id !== null) writes.push(put(layout.job + id, name));
-    // Without a fresh reading the entry may be due too early, so a key that the cluster expires holds the job back.
-    if (delayMs > 0 && !clock.isFresh)
-      writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
-    // A generated id can come back, when the operation is committed again or the program passes the id as its own.
-    const holders = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
-    const isNew = holders.map((prefix) => compare(prefix + id).version.equals(0));
-    const { op, nested } = toOperation(
-      txn()
-        .if(...isNew)
-        .then(...writes),
-    );
-    return { op, asText: true, nested, id, namespace: this.#context.stm.prefix };
-  }
+function checked(call: string, options: RequestOptions): RequestOptions {
+  CONTROL_OPTIONS.check(call, options);
+  return requestOptionsOf(options);
 }

@@ -4,6 +4,7 @@ import type { Logins } from "./logins.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
 import type { Chain } from "./chain.js";
+import { isObserved, observed } from "./diagnostics.js";
 import type { Connection } from "../transport/connection.js";
 import type { LeaderFinder } from "../transport/leader-finder.js";
 import type { Settings } from "../options/options.js";
@@ -57,6 +58,11 @@ export class Dispatcher implements SessionTransport {
     signal: AbortSignal | null,
     chain: Chain | null = null,
   ): Promise<unknown> {
+    if (isObserved()) return observed(call.op, () => this.#submit(call, timeoutMs, signal, chain));
+    return this.#submit(call, timeoutMs, signal, chain);
+  }
+
+  #submit(call: Call, timeoutMs: number, signal: AbortSignal | null, chain: Chain | null): Promise<unknown> {
     if (this.#closed) return Promise.reject(closedError());
     if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
     const fault = chain === null ? this.#fault(call) : chain.faultOf(this.#fault(call));

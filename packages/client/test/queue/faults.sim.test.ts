@@ -2,10 +2,7 @@ import type { RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, QUIET, all, onOneNode, reaches, storedKeys } from "./scene.js";
-
-const abortOf = (signal: AbortSignal): Promise<unknown> =>
-  new Promise((resolve) => signal.addEventListener("abort", resolve));
+import { LONG, QUIET, abortOf, all, onOneNode, reaches, storedKeys } from "./scene.js";
 
 describe("a work queue under faults (C15)", () => {
   it(

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { Isolation } from "../../dist/queue/isolation.js";
+import { Isolation } from "../../dist/queue/worker/isolation.js";
 import { encodeJob } from "../../dist/queue/layout.js";
 import type { Entry } from "../../dist/queue/layout.js";
 import { hidePauses, showPauses, skipTime } from "../support/steady-clock.js";

@@ -21,6 +21,34 @@ describe("a queue that is used in a way that cannot work", () => {
     ]);
   });
 
+  it("only warns of the newer options' near misses and bad values, which programs of 0.3.0 may pass", async () => {
+    const jobs = real.client.queue("lenient");
+    const warnings = await warningsOf(async () => {
+      await jobs.add(1, { id: "a", priority: 5, keepms: 1 } as never);
+      await jobs.pause();
+      const worker = jobs.work(() => {}, { timeLimit: 1, timeLimitMs: 0, rate: 5 } as never);
+      await worker.close({ graceMs: -1, signal: AbortSignal.abort() } as never);
+      await worker.close("SIGTERM" as never);
+    });
+    const subjects = warnings.map((text) => /"(\w+)":|because (\S+)/.exec(text)?.slice(1).join(""));
+    expect(subjects).to.deep.equal([
+      "keepms",
+      "priority",
+      "timeLimit",
+      "timeLimitMs",
+      "rate.max",
+      "signal",
+      "graceMs",
+    ]);
+    expect(await jobs.get("a")).to.include({ state: "waiting", priority: "normal" });
+  });
+
+  it("tells a job's time limit from a request's timeout", () => {
+    expect(() => real.client.queue("jobs").job(1, { ID: "a" } as never)).to.throw('did you mean "id"?');
+    const adding = real.client.queue("jobs").add(1, { timeout: 5 } as never);
+    return adding.then(String, String).then((text) => expect(text).to.include('"timeLimitMs" of work()'));
+  });
+
   it("warns of work() on a closed client", async () => {
     const client = await connect({ endpoints: real.cluster.endpoints });
     await client.close();

@@ -253,7 +253,7 @@ describe("a work queue (C15)", () => {
               tx.put(`done/${id}`, "");
               if (data === 3) tx.increment("text");
               if (data === 4) for (let at = 0; at < 40; at += 1) tx.put(`many/${at}`, "");
-              if (data === 5) tx.enqueue(jobs.job(0, { id }));
+              if (data === 5) tx.enqueue(client.namespace("other/").queue("jobs").job(0, { id }));
               if (data === 6) tx.enqueue(jobs.job("next"));
             },
             { concurrency: 12, ...QUIET },
@@ -309,7 +309,7 @@ describe("a work queue (C15)", () => {
         await client.put(`${root}claim/nobody`, "\xff");
         const seen: string[] = [];
         client.queue("jobs", { schema: NUMBERS }).work(({ id }) => seen.push(id), QUIET);
-        await reaches(jobs, { dead: 3, delayed: 1 });
+        await reaches(jobs, { dead: 3 });
         expect(seen).to.deep.equal([]);
         const dead = await all(jobs.dead());
         expect(dead.map(({ data }) => data)).to.deep.equal([undefined, undefined, "wrong"]);

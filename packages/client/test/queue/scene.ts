@@ -1,4 +1,4 @@
-import type { Client, Queue, QueueCounts } from "@raftkv/client";
+import type { Client, Queue, QueueCounts, RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -37,4 +37,20 @@ export async function storedKeys(client: Client): Promise<string[]> {
   const root = "queues/jobs/v1/";
   const { entries } = await client.getRange({ prefix: root }, { skipStreams: true });
   return entries.map(({ key }) => key.slice(root.length));
+}
+
+export function abortOf(signal: AbortSignal): Promise<unknown> {
+  return new Promise((resolve) => signal.addEventListener("abort", () => resolve(signal.reason)));
+}
+
+export function forEver(): Promise<never> {
+  return new Promise(() => {});
+}
+
+export async function codeOf(call: () => unknown): Promise<unknown> {
+  try {
+    return await call();
+  } catch (error) {
+    return (error as RaftKvError).code;
+  }
 }

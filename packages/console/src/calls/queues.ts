@@ -1,15 +1,7 @@
 // These calls read the stored layout of the client's work queues (docs/reference/queues.md).
 import { randomBytes } from "node:crypto";
 import { Claims, countedRanges, queueOfTimeStream, revival, sumCounts } from "@raftkv/client/internal";
-import {
-  Layout,
-  QUEUES_PREFIX,
-  decodeJob,
-  dueText,
-  endOf,
-  entryName,
-  nameOf,
-} from "@raftkv/client/queue-layout";
+import { Layout, QUEUES_PREFIX, decodeJob, endOf, entryName, nameOf } from "@raftkv/client/queue-layout";
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
@@ -81,22 +73,24 @@ const queueCounts = defineCall({
       const held = view.store.hold(view.store.revision);
       const query = { keysOnly: true, limit: COUNT_MAX, isWanted: view.isWanted };
       try {
-        const next = dueText(nowMs(view) + 1);
-        const lists = [];
-        for (const { start, end } of countedRanges(layout, next))
+        const now = nowMs(view);
+        const ranges = countedRanges(layout, now);
+        const lists: { readonly entries: { readonly length: number }; readonly more: boolean }[] = [];
+        for (const { start, end } of ranges)
           lists.push(await held.rangeList({ ...query, range: rangeOf(start, end) }));
-        const [due, later, heldBack, dead] = lists.map(({ more }) => more);
+        const isCut = (...kinds: string[]): boolean =>
+          ranges.some(({ kind }, at) => kinds.includes(kind) && lists[at]?.more === true);
         const { active, more } = await activeEntries(held, layout, view);
         const counts = sumCounts(
           lists.map(({ entries }) => entries.length),
           active,
-          next,
+          now,
         );
         return {
-          waiting: { count: Math.max(0, counts.waiting), more: due === true },
-          delayed: { count: counts.delayed, more: later === true || heldBack === true },
+          waiting: { count: Math.max(0, counts.waiting), more: isCut("due") },
+          delayed: { count: counts.delayed, more: isCut("later", "held") },
           active: { count: counts.active, more },
-          dead: { count: counts.dead, more: dead === true },
+          dead: { count: counts.dead, more: isCut("dead") },
         };
       } finally {
         held.release();
@@ -173,9 +167,12 @@ function nowMs({ machine }: View): number {
 
 /** Returns the entries that a living worker holds. The shifts are read apart, so that many claims cannot hide them. */
 async function activeEntries(held: ReturnType<View["store"]["hold"]>, layout: Layout, { isWanted }: View) {
-  const read = (prefix: string) =>
-    held.range({ range: rangeOf(prefix, endOf(prefix)), maxBytes: PAGE_BYTES, isWanted });
-  const [{ entries, more }, shifts] = [await read(layout.claim), await read(layout.claimer)];
+  const read = (start: string, end: string) =>
+    held.range({ range: rangeOf(start, end), maxBytes: PAGE_BYTES, isWanted });
+  const [{ entries, more }, shifts] = [
+    await read(layout.claim, layout.claimer),
+    await read(layout.claimer, endOf(layout.claimer)),
+  ];
   const keys = [...entries, ...shifts.entries].map((kv) => ({ ...kv, key: Buffer.from(kv.key).toString() }));
   const active = new Claims(layout, held.revision, keys).heldByLiveShifts().flatMap((version) => {
     const name = nameOf(version);

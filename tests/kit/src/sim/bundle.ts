@@ -77,6 +77,8 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     dir: ROOT,
     format: "cjs",
     strict: true,
+    // A module that is imported on demand must not take real time to load.
+    codeSplitting: false,
     // The block lets the product declare names such as `clearInterval`, which the script also gets as parameters.
     intro: "{",
     outro: "}",

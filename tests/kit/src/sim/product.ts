@@ -16,6 +16,8 @@ import { currentProcess, runningWorld } from "./system/world.js";
 const SCRIPT_NAME = "simulated-product";
 /** The share of the steps that are slow on a machine that lags. */
 const LAG_CHANCE = 0.4;
+/** The packages that depend on the libraries which the node does not. */
+const USERS: Readonly<Record<string, string>> = { "msgpackr/unpack": "protocol", croner: "client" };
 
 interface Exports<Guest> {
   readonly startNode: (
@@ -59,7 +61,7 @@ export function loadProduct<Guest>(
     "node:worker_threads": workerThreads((setting, password) => exports.hashWith(setting, password)),
   };
   const require = (name: string): unknown => {
-    const user = name.startsWith("msgpackr") ? "protocol" : "node";
+    const user = USERS[name] ?? "node";
     const real = (): object => createRequire(join(ROOT, "packages", user, "package.json"))(name) as object;
     if (name === "prom-client") return { ...real(), collectDefaultMetrics };
     if (PURE.includes(name)) return real();

@@ -7,8 +7,8 @@ import type { Patch } from "@raftkv/kit/sim";
  */
 const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: number[]])[] = [
   ["client/src/past/undo.ts", "STEP_CHANGES_MAX", 1, 3],
-  ["client/src/queue/backlog.ts", "PAGE_ENTRIES", 1, 3],
-  ["client/src/queue/backlog.ts", "WINDOW_ENTRIES_MAX", 2, 6],
+  ["client/src/queue/worker/line-view.ts", "PAGE_ENTRIES", 1, 3],
+  ["client/src/queue/worker/line-view.ts", "WINDOW_ENTRIES_MAX", 2, 6],
   ["client/src/queue/clock.ts", "FRESH_MS", 1_000],
   ["client/src/queue/clock.ts", "TRIM_EVERY", 2],
   ["fsm/src/apply/loading.ts", "COMPARE_PAGE_KEYS", 1, 4],

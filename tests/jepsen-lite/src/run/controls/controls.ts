@@ -260,7 +260,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       kind: "jepsen",
       patches: [
         {
-          url: at("@raftkv/client", "queue/batcher.js"),
+          url: at("@raftkv/client", "queue/worker/batcher.js"),
           original: ".if(this.#isAlive)",
           replacement: "",
         },

@@ -25,6 +25,7 @@ export const crypto = {
 
 export const os = {
   endianness,
+  hostname: (): string => currentProcess().machine.name,
   tmpdir: (): string => "/tmp",
   uptime: (): number => (currentProcess().nowMs - currentProcess().machine.bootedAtMs) / 1000,
 };

@@ -13,6 +13,7 @@ import * as ws from "./ws.js";
 /** These modules compute the same results at any time and on any machine, so simulated code gets the real ones. */
 export const PURE = [
   "node:buffer",
+  "node:diagnostics_channel",
   "node:events",
   "node:module",
   "node:path",
@@ -20,6 +21,7 @@ export const PURE = [
   "node:util",
   "node:util/types",
   "node:zlib",
+  "croner",
   "msgpackr/unpack",
   "prom-client",
 ];

@@ -1,23 +1,23 @@
 import { mutant, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
-const at = (file: string): string => `client/src/queue/${file}.ts`;
+const at = (file: string): string => `client/src/queue/worker/${file}.ts`;
 
 export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutant("C15", "a job ends without the compare on its claim", at("batcher"), [".if(this.#isAlive)", ""]),
-  mutant("C15", "a job ends without the compare on its entry", at("job-run"), [
+  mutant("C15", "a job ends without the compare on its entry", at("held-job"), [
     ".if(this.#isUnchanged(), ...reads)",
     ".if(...reads)",
   ]),
-  mutant("C15", "a job ends although the handler's reads have changed", at("job-run"), [
+  mutant("C15", "a job ends although the handler's reads have changed", at("held-job"), [
     ".if(this.#isUnchanged(), ...reads)",
     ".if(this.#isUnchanged())",
   ]),
   mutant("C15", "the loser of a claim runs the job too", at("holdings"), ["key !== claim.key", "false"]),
   mutant("C15", "a claim is deleted while it holds a job", at("holdings"), ["open: size + 1", "open: size"]),
-  mutant("C15", "the attempt of a dead worker is not counted", at("job-run"), [
-    "{ ...this.#job, failed: this.#attempt }",
-    "this.#job",
+  mutant("C15", "the attempt of a dead worker is not counted", at("held-job"), [
+    "{ ...this.stored, failed: this.attempt }",
+    "this.stored",
   ]),
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
@@ -55,7 +55,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   // The workload replaces its workers often, and a new worker finds the job before anybody misses it.
   ...noticedBy(
     "packages/client/test/queue/queue.sim.test.ts",
-    mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("backlog"), [
+    mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("line-view"), [
       "else this.#released.add(name);",
       "",
     ]),

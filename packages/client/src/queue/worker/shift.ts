@@ -1,30 +1,33 @@
 import { DEADLINE_MS_MAX, RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setImmediate, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
-import { RENEWALS } from "../base/renewals.js";
-import type { Lease } from "../model/lease.js";
-import { del } from "../model/operations.js";
-import { backoffMs } from "../base/backoff.js";
-import type { WatchEvent } from "../watch/event-batch.js";
+import { RENEWALS } from "../../base/renewals.js";
+import type { Lease } from "../../model/lease.js";
+import { del } from "../../model/operations.js";
+import { backoffMs } from "../../base/backoff.js";
+import type { WatchEvent } from "../../watch/event-batch.js";
+import { pauseIgnored } from "../changes.js";
+import { Claims, readVersions } from "../claims.js";
+import type { Claim } from "../claims.js";
+import { prefixed } from "../context.js";
+import { isOutage } from "../failures.js";
+import type { Entry } from "../layout.js";
 import { Backlog } from "./backlog.js";
-import { Batcher, isOutage, leaseEnded } from "./batcher.js";
-import { Claims, readVersions } from "./claims.js";
-import type { Claim } from "./claims.js";
+import { Batcher, leaseEnded } from "./batcher.js";
+import type { RunContext, WorkerConfig } from "./config.js";
+import { HeldJob } from "./held-job.js";
 import { Holdings } from "./holdings.js";
 import { Isolation } from "./isolation.js";
-import { JobRun } from "./job-run.js";
-import type { RunContext, WorkerConfig } from "./job-run.js";
-import type { Entry } from "./layout.js";
+import { Permits } from "./permits.js";
+import { Starter } from "./starter.js";
+import type { Running } from "./starter.js";
+import { Timetable } from "./timetable.js";
 
 export const RETRY_MS = { first: 50, last: 5_000 };
 /** The first read may lie behind the deleted keys of millions of jobs, which the node has to pass. */
 const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
-/** After handlers have computed for `ms`, the event loop gets the turns that it takes to send their results. */
-const STARTING = { ms: 20, restTurns: 3 };
-/** With less than this share of the lease left, a handler that blocks for half of it would leave no time to renew it. */
-const LEASE_SHARE_MIN = 0.6;
 /** While suspects keep the shift from claiming the due jobs, it looks this often whether that has changed. */
 const PASSED_OVER_MS = 100;
 /** A further page behind this many suspects still fits into the backlog's window. */
@@ -32,16 +35,11 @@ const PASSED_OVER_MAX = 3_072;
 const CLAIM_ENTRIES_MAX = 128;
 const CLAIM_BYTES_PER_ENTRY = 64;
 
-/** The handlers that are running. A handler that ignores its signal outlives its shift, and still counts. */
-export interface Running {
-  readonly runs: Set<JobRun>;
-  readonly onEnded: () => void;
-}
-
 /** The state of the queue that one watch keeps up to date. */
 interface View {
   readonly claims: Claims;
   readonly backlog: Backlog;
+  readonly timetable: Timetable;
   /** The claims of dead workers whose jobs this shift is returning to the queue. */
   readonly recovering: Set<Claim>;
 }
@@ -54,49 +52,49 @@ export class Shift {
   isDrained = false;
   readonly #shared: RunContext;
   readonly #name: string;
-  readonly #lease: Lease;
   readonly #running: Running;
   readonly #stop = new AbortController();
   readonly #holdings: Holdings;
   readonly #isolation: Isolation;
-  /** The jobs that have been won, and wait for their handlers to start. */
-  readonly #next: JobRun[] = [];
-  /** The number of won jobs whose data is still being read. */
-  #loading = 0;
-  #restTurns = 0;
-  /** Whether the renewal that the next handler has waited for has just succeeded. */
-  #isRenewed = false;
+  readonly #permits: Permits | null;
+  readonly #starter: Starter;
   #view: View | null = null;
   #isFollowing = false;
   #mayHaveOrphans = false;
   #failures = 0;
-  #pausedUntilMs = 0;
+  #restUntilMs = 0;
+  /** This outlasts the view that has shown it. */
+  #isPaused = false;
+  #isPauseIgnored = false;
   #hasHesitated = false;
   #isReadingClock = false;
   #isDraining = false;
+  #isOutOfGrace = false;
   #isScheduled = false;
   #timer: Timer | null = null;
+  #wakeAtMs = Infinity;
 
   /** The key of `name` under `claimer` must have been attached to the lease. */
   constructor(config: WorkerConfig, name: string, lease: Lease, running: Running) {
     const { context, report } = config;
     const { signal } = this.#stop;
-    const batcher = new Batcher(context, {
-      key: context.layout.claimer + name,
+    const abandon = (reason: unknown): void => this.#abandon(reason);
+    const key = context.layout.claimer + name;
+    const batcher = new Batcher(context, { key, signal, report: (error) => report(error, null), abandon });
+    this.#shared = {
+      ...config,
+      batcher,
+      lease,
+      renewals: lease[RENEWALS],
       signal,
-      report: (error) => report(error, null),
-      abandon: (reason) => this.#abandon(reason),
-    });
-    this.#shared = { ...config, batcher, renewals: lease[RENEWALS], signal, onEnding: () => this.wake() };
+      wake: () => this.wake(),
+      abandon,
+    };
     this.#name = name;
-    this.#lease = lease;
     this.#running = running;
-    this.#holdings = new Holdings(`${context.layout.claim}${name}/`, batcher, (entry) => {
-      const run = new JobRun(this.#shared, entry);
-      if (run.hasPayload) void this.#load(run);
-      else this.#next.push(run);
-      return run;
-    });
+    this.#permits = config.rate === null ? null : new Permits(context, config.rate);
+    this.#starter = new Starter(this.#shared, running, this.#permits);
+    this.#holdings = new Holdings(context, name, batcher, (entry) => this.#starter.add(entry));
     this.#isolation = new Isolation(config, this.#holdings, running.runs);
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
     lease.signal.addEventListener("abort", () => this.#abandon(lease.signal.reason));
@@ -104,8 +102,10 @@ export class Shift {
     this.wake();
   }
 
-  drain(): void {
+  /** Claims no more jobs. Once the grace is over, the jobs that have not begun return to the queue. */
+  drain({ isOutOfGrace }: { readonly isOutOfGrace: boolean }): void {
     this.#isDraining = true;
+    this.#isOutOfGrace ||= isOutOfGrace;
     this.wake();
   }
 
@@ -122,49 +122,74 @@ export class Shift {
   #advance(): void {
     if (this.#stop.signal.aborted || this.isDrained) return;
     clearTimeout(this.#timer);
+    this.#wakeAtMs = Infinity;
     if (this.#view?.claims.isAlive(this.#name) === false) return this.#abandon(leaseEnded());
-    this.#startHandlers();
+    // The watch shows a pause before any claim that was made during it (C18).
+    if (this.#isPaused || this.#isOutOfGrace) this.#starter.giveBack();
+    else this.#starter.start();
     if (this.#isDraining && this.#holdings.isEmpty && this.#running.runs.size === 0)
       return void this.#finish();
-    const pausedMs = this.#pausedUntilMs - performance.now();
-    if (pausedMs > 0) this.#wakeIn(pausedMs);
+    const restMs = this.#restUntilMs - performance.now();
+    if (restMs > 0) this.#wakeIn(restMs);
     else if (!this.#isFollowing) this.#await(this.#follow());
-    else if (this.#view !== null && !this.#isDraining) {
-      if (this.#mayHaveOrphans) this.#recoverOrphans(this.#view);
-      this.#claimDue(this.#view.backlog);
-    }
+    else if (this.#view !== null) this.#attend(this.#view);
   }
 
-  #claimDue(backlog: Backlog): void {
+  #attend(view: View): void {
+    if (this.#mayHaveOrphans && !this.#isDraining) this.#recoverOrphans(view);
+    if (this.#isPaused) return;
+    if (this.#isDraining) return void this.#permitted(0);
+    const { backlog, timetable } = view;
+    const nowMs = this.#shared.context.clock.earliestMs;
+    timetable.addDueJobs(nowMs);
+    const nextDueMs = Math.min(timetable.nextDueMs, backlog.nextDueMs(nowMs));
+    if (nextDueMs !== Infinity) this.#awaitDue(nextDueMs - nowMs);
+    this.#claimDue(backlog, nowMs);
+  }
+
+  #claimDue(backlog: Backlog, nowMs: number): void {
     const { concurrency, context, signal } = this.#shared;
     const { contention, undecided } = this.#holdings;
-    let room = concurrency - undecided - this.#loading - this.#next.length;
+    let room = concurrency - undecided - this.#starter.pending;
     for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
     const fitting = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
-    const count = Math.min(room, fitting, CLAIM_ENTRIES_MAX);
-    const nowMs = context.clock.earliestMs;
-    const spread = contention.spread(Math.max(count, 1));
-    if (backlog.needsRead(spread + READ_AHEAD, nowMs))
-      this.#await(backlog.read({ signal, timeoutMs: READ_TIMEOUT_MS }));
-    const { nextDueMs } = backlog;
+    const places = Math.max(0, Math.min(room, fitting, CLAIM_ENTRIES_MAX));
+    const spread = contention.spread(Math.max(places, 1));
+    const read = (wanted: number): void => {
+      for (const reading of backlog.read(wanted, nowMs, { signal, timeoutMs: READ_TIMEOUT_MS }))
+        this.#await(reading);
+    };
+    read(spread + READ_AHEAD);
     const due = backlog.countDue(nowMs);
     if (due === 0) this.#hasHesitated = false;
-    if (count <= 0 || nextDueMs === null) return;
-    if (due === 0) return nextDueMs > nowMs ? this.#awaitDue(nextDueMs - nowMs) : undefined;
+    const count = this.#permitted(Math.min(places, due));
+    if (count === 0) return;
     const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
-    if (this.#hasHesitated) this.#pausedUntilMs = performance.now() + hesitationMs;
+    if (this.#hasHesitated) this.#restUntilMs = performance.now() + hesitationMs;
     else {
-      const entries = this.#isolation.take(backlog, { count, among: Math.min(due, spread), due });
+      const among = Math.min(due, contention.spread(count));
+      const entries = this.#isolation.take(backlog, { count, among, due, nowMs });
       if (entries.length === 0) {
         // Suspects that must wait can fill the view, and hide the jobs behind them.
-        if (due < PASSED_OVER_MAX && backlog.needsRead(due + 1, nowMs))
-          this.#await(backlog.read({ signal, timeoutMs: READ_TIMEOUT_MS }));
+        if (due < PASSED_OVER_MAX) read(due + 1);
         return this.#wakeIn(PASSED_OVER_MS);
       }
       void this.#claim(entries);
     }
     this.wake();
+  }
+
+  /** Returns how many of `wanted` further jobs the rate allows now, and asks for the permits that are lacking. */
+  #permitted(wanted: number): number {
+    if (this.#permits === null) return wanted;
+    const spare = this.#permits.available - this.#holdings.undecided - this.#starter.pending;
+    if (spare >= wanted) return wanted;
+    const { waitMs } = this.#permits;
+    const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare, this.#stop.signal);
+    if (asking !== null) this.#await(asking);
+    if (waitMs > 0) this.#wakeIn(waitMs);
+    return Math.max(0, spare);
   }
 
   /** Waits for a job that seems not to be due. A stale reading may lag, so it is renewed before the wait. */
@@ -186,53 +211,6 @@ export class Shift {
     }
   }
 
-  /** The data is read first, so that every handler passes the checks of `#startHandlers` right before it starts. */
-  async #load(run: JobRun): Promise<void> {
-    this.#loading += 1;
-    await run.loadPayload();
-    this.#loading -= 1;
-    this.#next.push(run);
-    this.wake();
-  }
-
-  #startHandlers(): void {
-    const { concurrency } = this.#shared;
-    const endMs = performance.now() + STARTING.ms;
-    if (this.#restTurns > 0) {
-      this.#restTurns -= 1;
-      return this.wake();
-    }
-    // A renewal may take so long that it never leaves the wanted share, so any lease will do right after one.
-    const leftMsMin = this.#isRenewed ? 0 : this.#lease.ttlMs * LEASE_SHARE_MIN;
-    this.#isRenewed = false;
-    while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
-      if (this.#lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
-      void this.#run(this.#next.shift() as JobRun);
-      if (performance.now() <= endMs) continue;
-      this.#restTurns = STARTING.restTurns;
-      return this.wake();
-    }
-  }
-
-  #awaitRenewal(): void {
-    this.#shared.renewals.whenRenewed(() => {
-      this.#isRenewed = true;
-      this.wake();
-    });
-  }
-
-  async #run(run: JobRun): Promise<void> {
-    this.#running.runs.add(run);
-    try {
-      await run.run();
-    } catch (error) {
-      // Only the end of the lease can now return the job to the queue.
-      if (!run.isAborted) this.#abandon(error);
-    }
-    this.#running.runs.delete(run);
-    this.#running.onEnded();
-  }
-
   #recoverOrphans(view: View): void {
     const { claims, recovering } = view;
     this.#mayHaveOrphans = false;
@@ -246,7 +224,7 @@ export class Shift {
     recovering.add(claim);
     try {
       const entries = await readVersions(context, claims.heldBy(claim), { signal });
-      await Promise.all(entries.map((entry) => new JobRun(this.#shared, entry).recover()));
+      await Promise.all(entries.map((entry) => new HeldJob(this.#shared, entry).recover()));
       await batcher.commit({ operation: del(claim.key) });
     } catch (error) {
       this.#mayHaveOrphans = true;
@@ -285,22 +263,34 @@ export class Shift {
   async #readView(): Promise<View> {
     const { context, signal } = this.#shared;
     const claims = await Claims.read(context, { signal, timeoutMs: READ_TIMEOUT_MS });
+    const then = { signal, revision: claims.revision };
+    const schedules = await context.client.getRange(prefixed(context.layout.cron), then);
     const own = this.#holdings.entries();
     const versions = own.map(({ version }) => version);
-    const left = await readVersions(context, versions, { signal, revision: claims.revision });
+    const left = await readVersions(context, versions, then);
     const names = new Set(left.map(({ name }) => name));
     for (const { name } of own) if (!names.has(name)) this.#holdings.changed(name, claims.revision);
     for (const claim of claims.all()) this.#holdings.claimed(claim);
-    return { claims, backlog: new Backlog(context, claims), recovering: new Set() };
+    this.#notePause(claims);
+    const timetable = new Timetable(this.#shared, schedules.entries);
+    return { claims, backlog: new Backlog(context, claims), timetable, recovering: new Set() };
   }
 
-  #apply({ backlog, claims }: View, events: readonly WatchEvent<string>[]): void {
-    const { claimer, due } = this.#shared.context.layout;
+  /** A worker of 0.3.0 that starts during a pause takes jobs, and only the newer workers can tell (C18). */
+  #notePause(claims: Claims): void {
+    const isIgnored = claims.isPaused && claims.outdatedWorkers > 0;
+    if (isIgnored && !this.#isPauseIgnored) this.#shared.report(pauseIgnored(claims.outdatedWorkers), null);
+    [this.#isPaused, this.#isPauseIgnored] = [claims.isPaused, isIgnored];
+  }
+
+  #apply({ backlog, claims, timetable }: View, events: readonly WatchEvent<string>[]): void {
+    const { claimer, cron, due } = this.#shared.context.layout;
     for (const { key, kv, revision } of events) {
       if (key.startsWith(due)) {
         this.#holdings.changed(key.slice(due.length), revision);
         continue;
       }
+      if (key.startsWith(cron)) timetable.apply(key, kv);
       this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
       const claim = claims.apply(key, kv);
       if (claim === null) continue;
@@ -310,6 +300,7 @@ export class Shift {
       backlog.claimed(claim);
     }
     backlog.apply(events);
+    this.#notePause(claims);
     this.wake();
   }
 
@@ -323,11 +314,16 @@ export class Shift {
   #failed(error: unknown): void {
     if (this.#stop.signal.aborted) return;
     this.#shared.report(error, null);
-    this.#pausedUntilMs = performance.now() + backoffMs(this.#failures++, RETRY_MS);
+    this.#restUntilMs = performance.now() + backoffMs(this.#failures++, RETRY_MS);
     this.wake();
   }
 
+  /** The earliest of the times that one `#advance` asks for counts. */
   #wakeIn(ms: number): void {
+    const atMs = performance.now() + ms;
+    if (atMs >= this.#wakeAtMs) return;
+    this.#wakeAtMs = atMs;
+    clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.wake(), Math.min(Math.ceil(ms), DEADLINE_MS_MAX));
   }
 
@@ -340,7 +336,7 @@ export class Shift {
   /** Lets the lease expire. It is not revoked, because the handlers need the remaining time to stop. */
   #abandon(reason: unknown): void {
     if (this.#stop.signal.aborted) return;
-    this.#lease.stop();
+    this.#shared.lease.stop();
     this.#end(reason);
     this.#shared.report(reason, null);
   }

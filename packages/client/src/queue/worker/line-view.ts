@@ -1,11 +1,13 @@
-import { get } from "../model/operations.js";
-import type { RequestOptions } from "../options/options.js";
-import type { WatchEvent } from "../watch/event-batch.js";
-import type { Claim, Claims } from "./claims.js";
-import { found } from "./context.js";
-import type { QueueContext } from "./context.js";
-import { dueMsOf, endOf, entryOf, isEntryName, nameOf } from "./layout.js";
-import type { Entry } from "./layout.js";
+import { get } from "../../model/operations.js";
+import type { RequestOptions } from "../../options/options.js";
+import type { WatchEvent } from "../../watch/event-batch.js";
+import type { Claim, Claims } from "../claims.js";
+import { found } from "../context.js";
+import type { QueueContext } from "../context.js";
+import { dueMsOf, entryOf, nameOf } from "../layout.js";
+import type { Entry } from "../layout.js";
+import { isNameInLine } from "../lines.js";
+import type { Line } from "../lines.js";
 
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
@@ -22,39 +24,46 @@ interface Page {
 }
 
 /**
- * A worker's view of the first entries that no claim lists. The entries before the cursor have been read once, and the
+ * A worker's view of the first entries of one line that no claim lists. The entries before the cursor have been read once, and the
  * watch keeps them up to date, so a job that appears behind the cursor is not missed. Each read goes on from the cursor,
  * so a long queue is not read from its start, past the deleted keys of finished jobs. A page may be ahead of the watch, whose
  * older events then undo and redo its changes.
  */
-export class Backlog {
+export class LineView {
   readonly #context: QueueContext;
   readonly #claims: Claims;
+  readonly #line: Line;
   /** The free entries before the cursor, in order. */
   #free: Entry[] = [];
   /** The first entry that has not been read, or null if all have been. */
-  #cursor: string | null = "";
+  #cursor: string | null;
   /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
   readonly #released = new Set<string>();
   /** The events that arrive during a read, which may not reflect them. It is null at other times. */
   #missed: WatchEvent<string>[] | null = null;
 
-  constructor(context: QueueContext, claims: Claims) {
+  constructor(context: QueueContext, claims: Claims, line: Line) {
     this.#context = context;
     this.#claims = claims;
+    this.#line = line;
+    this.#cursor = line.start;
   }
 
-  /** The time at which the next job may be due, or null if no job is left. */
-  get nextDueMs(): number | null {
+  /** The time at which the next job may be due, or Infinity if no job is left. */
+  get nextDueMs(): number {
     const next = this.#free[0]?.name ?? this.#cursor;
-    return next === null ? null : dueMsOf(next);
+    return next === null ? Infinity : dueMsOf(next);
   }
 
   /** Returns whether a delay has ended, or fewer than `wanted` jobs are in view although more may be due. */
   needsRead(wanted: number, nowMs: number): boolean {
     if (this.#missed !== null) return false;
     if (this.#released.size > 0) return true;
-    return this.#cursor !== null && this.#free.length < wanted && dueMsOf(this.#cursor) <= nowMs;
+    return this.#free.length < wanted && this.hasUnreadDue(nowMs);
+  }
+
+  hasUnreadDue(nowMs: number): boolean {
+    return this.#cursor !== null && dueMsOf(this.#cursor) <= nowMs;
   }
 
   countDue(nowMs: number): number {
@@ -78,6 +87,7 @@ export class Backlog {
 
   /** Takes the entries that a new claim lists out of the view. */
   claimed({ versions }: Claim): void {
+    if (this.#free.length === 0) return;
     for (const version of versions) {
       const at = this.#positionOf(nameOf(version));
       if (this.#free[at]?.version === version) this.#free.splice(at, 1);
@@ -124,7 +134,7 @@ export class Backlog {
 
   async #readPage(options: RequestOptions): Promise<Page> {
     const { client, layout } = this.#context;
-    const range = { start: layout.due + (this.#cursor ?? ""), end: endOf(layout.due) };
+    const range = { start: layout.due + (this.#cursor ?? ""), end: layout.due + this.#line.end };
     const page = await client.getRange(range, { ...options, limit: PAGE_ENTRIES });
     const all = page.entries.map((kv) => entryOf(kv.key.slice(layout.due.length), kv));
     const [first, last] = [all[0]?.name, all.at(-1)?.name];
@@ -147,13 +157,13 @@ export class Backlog {
   }
 
   #isRead(name: string): boolean {
-    return this.#cursor === null || name < this.#cursor;
+    return name >= this.#line.start && name < (this.#cursor ?? this.#line.end);
   }
 
   #set(name: string, entry: Entry | null): void {
     const at = this.#positionOf(name);
     const present = this.#free[at]?.name === name ? 1 : 0;
-    const isFree = entry !== null && isEntryName(name) && this.#claims.holderOf(entry.version) === null;
+    const isFree = entry !== null && isNameInLine(name) && this.#claims.holderOf(entry.version) === null;
     if (isFree) this.#free.splice(at, present, entry);
     else if (present === 1) this.#free.splice(at, 1);
   }

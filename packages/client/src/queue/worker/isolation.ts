@@ -2,11 +2,11 @@
 // other suspects, and it begins its last attempt alone, so that it does not die of another job's crashes (C15). A crash
 // costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
 import { performance } from "@raftkv/protocol/timers";
-import type { Backlog, Choice } from "./backlog.js";
+import type { Backlog } from "./backlog.js";
 import type { Holdings } from "./holdings.js";
-import type { WorkerConfig } from "./job-run.js";
-import { decodeJob } from "./layout.js";
-import type { Entry } from "./layout.js";
+import type { WorkerConfig } from "./config.js";
+import { decodeJob } from "../layout.js";
+import type { Entry } from "../layout.js";
 
 /** A shift claims nothing for this long, so that its jobs end, and again while a suspect runs alone. */
 const PATIENCE_MS = 30_000;
@@ -52,7 +52,7 @@ export class Isolation {
   }
 
   /** Takes the jobs that the shift must claim at once out of the backlog. */
-  take(backlog: Backlog, choice: Choice): Entry[] {
+  take(backlog: Backlog, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
     const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
     if (lone !== undefined) {

@@ -1,10 +1,11 @@
 import { RaftKvError } from "@raftkv/protocol";
 import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
-import { compare } from "../model/operations.js";
-import type { Operation, OperationResult } from "../model/operations.js";
-import { pause } from "../recipes/waiting-line.js";
-import type { QueueContext } from "./context.js";
+import { compare } from "../../model/operations.js";
+import type { Operation, OperationResult } from "../../model/operations.js";
+import { pause } from "../../recipes/waiting-line.js";
+import type { QueueContext } from "../context.js";
+import { isOutage } from "../failures.js";
 
 /** One operation of a shift, such as a claim or the end of a job. It must be safe to send twice. */
 export interface Step {
@@ -35,11 +36,6 @@ interface Batch {
   readonly members: Pending[];
   readonly written: Set<string>;
   operations: number;
-}
-
-export function isOutage(error: unknown): boolean {
-  const { outcomeKnown, retryable } = Object(error) as Partial<RaftKvError>;
-  return retryable === true || outcomeKnown === false;
 }
 
 export function leaseEnded(): RaftKvError {

@@ -1,18 +1,22 @@
 import { randomBytes } from "node:crypto";
+import { hostname } from "node:os";
 import { inspect } from "node:util";
-import { delay } from "@raftkv/protocol/timers";
-import { invalid } from "../base/invalid.js";
-import { toCallback, toTtlMs } from "../options/options.js";
-import { leaveLine } from "../recipes/waiting-line.js";
-import { backoffMs } from "../base/backoff.js";
-import { whenAborted } from "../base/when-aborted.js";
-import type { Schema } from "../model/schema.js";
-import { callListener } from "../base/listener.js";
-import type { QueueContext } from "./context.js";
-import type { JobRun, WorkerConfig } from "./job-run.js";
-import { errorText } from "./layout.js";
-import { WORKER_OPTIONS, toAmount } from "./queue-options.js";
-import type { JobHandler, WorkerErrorListener, WorkerOptions } from "./queue-options.js";
+import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, delay, setTimeout } from "@raftkv/protocol/timers";
+import { invalid } from "../../base/invalid.js";
+import { toCallback, toTtlMs } from "../../options/options.js";
+import { tolerateUnknownFields } from "../../options/refusal.js";
+import { leaveLine } from "../../recipes/waiting-line.js";
+import { backoffMs } from "../../base/backoff.js";
+import { whenAborted } from "../../base/when-aborted.js";
+import type { Schema } from "../../model/schema.js";
+import { callListener } from "../../base/listener.js";
+import type { QueueContext } from "../context.js";
+import { errorText } from "../failures.js";
+import { WORKER_OPTIONS, ifValid, toAmount, toRate, toTimerMs } from "../queue-options.js";
+import type { JobHandler, WorkerCloseOptions, WorkerErrorListener, WorkerOptions } from "../queue-options.js";
+import type { WorkerConfig } from "./config.js";
+import type { JobRun } from "./job-run.js";
 import { RETRY_MS, Shift } from "./shift.js";
 
 const TTL_SECONDS = 10;
@@ -26,6 +30,7 @@ export class Worker {
   readonly #closed: Promise<void>;
   #shift: Shift | null = null;
   #onIdle: (() => void) | null = null;
+  #isOutOfGrace = false;
 
   /** Use `queue.work`. */
   constructor(
@@ -39,6 +44,8 @@ export class Worker {
       throw invalid(`the handler is ${typeof handler}: a function is expected`);
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
+    const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
+    const rate = ifValid("work", options.rate, toRate) ?? null;
     const listener = toCallback("onError", options.onError) ?? warnOf(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
@@ -51,19 +58,34 @@ export class Worker {
         context.name,
         "the handler is a generator, so jobs end without running its body: remove the *",
       );
-    this.#config = { context, schema, handler, concurrency, report };
+    this.#config = { context, schema, handler, concurrency, timeLimitMs, rate, report };
     this.#closed = this.#work(ttlSeconds);
   }
 
   /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
-  close(): Promise<void> {
+  close(options?: WorkerCloseOptions): Promise<void> {
+    // A program may use this method as a listener, which gets a signal's name.
+    const given = typeof options === "object" && options !== null ? options : {};
+    tolerateUnknownFields("worker.close()", given, ["graceMs"]);
+    const graceMs = ifValid("worker.close", given.graceMs, (ms) => toTimerMs("graceMs", ms, 0));
     this.#closing.abort();
-    this.#shift?.drain();
+    this.#shift?.drain({ isOutOfGrace: false });
+    if (graceMs !== undefined) {
+      const timer = setTimeout(() => this.#endGrace(), graceMs);
+      void this.#closed.then(() => clearTimeout(timer));
+    }
     return this.#closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #endGrace(): void {
+    this.#isOutOfGrace = true;
+    this.#shift?.drain({ isOutOfGrace: true });
+    const reason = new RaftKvError("CLOSED", "the worker is closed, and its grace is over");
+    for (const run of this.#runs) run.cutShort(reason, { isFailure: false });
   }
 
   async #work(ttlSeconds: number): Promise<void> {
@@ -90,7 +112,8 @@ export class Worker {
     const lease = await client.lease({ ttlSeconds, signal });
     const name = randomBytes(8).toString("hex");
     try {
-      await client.put(layout.claimer + name, "", { lease, signal });
+      // The value also tells this worker from one of 0.3.0, which leaves it empty (C18).
+      await client.put(layout.claimer + name, `${hostname()}:${process.pid}`, { lease, signal });
     } catch (error) {
       await leaveLine(lease, {}).catch(() => {});
       throw error;
@@ -98,7 +121,7 @@ export class Worker {
     const running = { runs: this.#runs, onEnded: () => this.#runEnded() };
     const shift = new Shift(this.#config, name, lease, running);
     this.#shift = shift;
-    if (signal.aborted) shift.drain();
+    if (signal.aborted) shift.drain({ isOutOfGrace: this.#isOutOfGrace });
     await shift.ended;
     // The shift holds no job any more, so it does no harm if the revocation fails.
     if (shift.isDrained) await leaveLine(lease, {}).catch(() => {});

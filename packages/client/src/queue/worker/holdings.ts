@@ -1,11 +1,12 @@
 import { performance } from "@raftkv/protocol/timers";
-import { del, put } from "../model/operations.js";
-import { isOutage } from "./batcher.js";
+import { del, put } from "../../model/operations.js";
+import { isOutage } from "../failures.js";
 import type { Batcher } from "./batcher.js";
-import type { Claim } from "./claims.js";
+import type { Claim } from "../claims.js";
 import type { JobRun } from "./job-run.js";
-import { nameOf } from "./layout.js";
-import type { Entry } from "./layout.js";
+import type { QueueContext } from "../context.js";
+import { isEntryName, nameOf } from "../layout.js";
+import type { Entry } from "../layout.js";
 
 const SPREAD = { min: 64, max: 1_024 };
 const LEVEL_MAX = 6;
@@ -36,17 +37,20 @@ export class Holdings {
   readonly contention = new Contention();
   /** The number of entries that are claimed, but not yet known to be won or lost. */
   undecided = 0;
-  readonly #prefix: string;
+  readonly #context: QueueContext;
+  readonly #shift: string;
   readonly #batcher: Batcher;
   readonly #onWon: (entry: Entry) => JobRun;
   readonly #byName = new Map<string, Holding>();
   /** The keys of claims that hold nothing any more. They are deleted along with the next claim. */
   readonly #spent = new Set<string>();
   readonly #open = new Set<string>();
+  /** A claim's number is its time in microseconds, which tells since when its jobs are active. */
   #sequence = 0;
 
-  constructor(prefix: string, batcher: Batcher, onWon: (entry: Entry) => JobRun) {
-    this.#prefix = prefix;
+  constructor(context: QueueContext, shift: string, batcher: Batcher, onWon: (entry: Entry) => JobRun) {
+    this.#context = context;
+    this.#shift = shift;
     this.#batcher = batcher;
     this.#onWon = onWon;
   }
@@ -68,8 +72,17 @@ export class Holdings {
   async claim(candidates: readonly Entry[], isDraining: () => boolean): Promise<void> {
     // A read can put an entry back into the backlog while the entry's claim is on its way.
     const entries = candidates.filter(({ name }) => !this.#byName.has(name));
+    const { claim, claimed } = this.#context.layout;
+    // A worker of 0.3.0 that recovered a reserved job would drop the fields that it does not know (C17).
+    const reserved = entries.filter(({ name }) => !isEntryName(name));
+    const plain = reserved.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
+    await Promise.all([this.#claim(claimed, reserved, isDraining), this.#claim(claim, plain, isDraining)]);
+  }
+
+  async #claim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
     if (entries.length === 0) return;
-    const [key, size] = [this.#prefix + (this.#sequence += 1), entries.length];
+    this.#sequence = Math.max(this.#sequence + 1, this.#context.clock.shownMs * 1000);
+    const [key, size] = [`${prefix}${this.#shift}/${this.#sequence}`, entries.length];
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
     this.#open.add(key);
     this.undecided += size;
@@ -87,9 +100,9 @@ export class Holdings {
   }
 
   /** Must be called for every claim of any shift, oldest first. */
-  claimed({ key, versions }: Claim): void {
+  claimed({ key, shift, versions }: Claim): void {
     // A late copy of a claim may arrive after the claim has been deleted.
-    if (key.startsWith(this.#prefix) && !this.#open.has(key)) this.#spent.add(key);
+    if (shift === this.#shift && !this.#open.has(key)) this.#spent.add(key);
     if (this.undecided === 0) return;
     const nowMs = performance.now();
     for (const version of versions) {

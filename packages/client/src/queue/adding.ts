@@ -1,0 +1,49 @@
+// The writes that add a job.
+import { compare, put } from "../model/operations.js";
+import type { JobOperation, Operation } from "../model/operations.js";
+import { toOperation, txn } from "../model/txn.js";
+import type { QueueContext } from "./context.js";
+import { NO_DATA, encodeJob, isEntryName, isInline } from "./layout.js";
+import type { StoredJob } from "./layout.js";
+import { nameAfter, nameInLine } from "./lines.js";
+
+export interface NewJob extends StoredJob {
+  readonly delayMs: number;
+}
+
+export function fitsEntry({ limits }: QueueContext, { data, extras }: StoredJob): boolean {
+  if (extras === undefined) return isInline(data, limits());
+  return isInline(data, { valueBytes: limits().valueBytes - Buffer.byteLength(JSON.stringify(extras)) });
+}
+
+/** Returns the job's id, and the writes that add it if that id is free. */
+export function jobWrites(context: QueueContext, job: NewJob): { id: string; writes: Operation[] } {
+  const { clock, layout } = context;
+  const { data, delayMs, extras } = job;
+  const plain = nameAfter(clock, delayMs, extras);
+  const [id, name] = [job.id ?? plain, nameInLine(plain, extras)];
+  // Only a job whose id is the name of its entry can be found without a key under `job`.
+  const stored = name === plain ? job : { ...job, id };
+  const isLarge = !fitsEntry(context, job);
+  const writes = [put(layout.due + name, encodeJob(isLarge ? { ...stored, data: NO_DATA } : stored))];
+  if (isLarge) writes.push(put(layout.payload + id, data));
+  if (stored.id !== null) writes.push(put(layout.job + id, name));
+  // Without a fresh reading the entry may be due too early, so a key that the cluster expires holds the job back.
+  if (delayMs > 0 && !clock.isFresh)
+    writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
+  return { id, writes };
+}
+
+export function jobOperation(context: QueueContext, job: NewJob): JobOperation {
+  const { layout, stm } = context;
+  const { id, writes } = jobWrites(context, job);
+  // A generated id can come back, when the operation is committed again or the program passes the id as its own.
+  const holders = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
+  const isNew = holders.map((prefix) => compare(prefix + id).version.equals(0));
+  const { op, nested } = toOperation(
+    txn()
+      .if(...isNew)
+      .then(...writes),
+  );
+  return { op, asText: true, nested, id, namespace: stm.prefix };
+}

@@ -1,0 +1,223 @@
+// Changes a queue from outside of its workers.
+import { RaftKvError } from "@raftkv/protocol";
+import type { KeyValue } from "../model/key-value.js";
+import { compare, del, get, put } from "../model/operations.js";
+import type { Operation } from "../model/operations.js";
+import { txn } from "../model/txn.js";
+import type { Txn } from "../model/txn.js";
+import type { RequestOptions } from "../options/options.js";
+import { Claims } from "./claims.js";
+import { refreshWithin } from "./clock.js";
+import { found, pages, prefixed } from "./context.js";
+import type { QueueContext } from "./context.js";
+import { timeOf } from "./inspect.js";
+import { dataOf } from "./job-info.js";
+import { damagedJob, decodeJob, dueMsOf, encodeJob, entryOf } from "./layout.js";
+import type { Entry, Layout, StoredJob } from "./layout.js";
+import { nameAfter, nameInLine } from "./lines.js";
+
+/** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
+const REMOVAL_OPERATIONS = 7;
+const PAGE = 128;
+
+/** A worker of 0.3.0 would ignore the pause in silence, so none may be running (C18). */
+export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {
+  const { isPaused, outdatedWorkers } = await Claims.read(context, options);
+  if (outdatedWorkers > 0) throw pauseIgnored(outdatedWorkers);
+  if (!isPaused) await context.client.put(context.layout.paused, "", options);
+}
+
+export function pauseIgnored(workers: number): RaftKvError {
+  const message = `workers of 0.3.0 ignore a pause, and the queue has ${workers} of them: upgrade or stop them`;
+  return new RaftKvError("NOT_UPGRADED", message);
+}
+
+export async function deleteKey({ client }: QueueContext, key: string, options: RequestOptions) {
+  const [result] = (await client.txn().then(del(key)).commit(options)).results;
+  return result?.kind === "delete" && result.deleted > 0;
+}
+
+export async function retryJob(context: QueueContext, id: string, options: RequestOptions): Promise<boolean> {
+  const deadKey = context.layout.dead + id;
+  for (;;) {
+    const { entries, revision } = await context.client.getRange(
+      { start: deadKey, end: `${deadKey}\0` },
+      options,
+    );
+    if (entries.length === 0) return false;
+    const retries = await retriesOf(context, entries, revision, options);
+    if (retries.length === 0) throw damagedJob(id);
+    if ((await commitEach(context, retries, options)) > 0) return true;
+  }
+}
+
+/** Goes through the ids once, so a job that dies again meanwhile is not retried twice. */
+export async function retryAllJobs(context: QueueContext, options: RequestOptions): Promise<number> {
+  const { client, layout } = context;
+  let retried = 0;
+  const paging = { ...options, limit: pageOf(context) };
+  for await (const { entries, revision } of pages(client, prefixed(layout.dead), paging))
+    retried += await commitEach(context, await retriesOf(context, entries, revision, options), options);
+  return retried;
+}
+
+/** Returns a transaction for each of the dead jobs whose data is intact. */
+async function retriesOf(
+  context: QueueContext,
+  dead: readonly KeyValue<string>[],
+  revision: number,
+  options: RequestOptions,
+): Promise<Txn[]> {
+  const { clock, layout } = context;
+  const jobs = await Promise.all(
+    dead.map(async (kv) => {
+      const [id, job] = [kv.key.slice(layout.dead.length), decodeJob(kv.value)];
+      return (await dataOf(context, id, job, { ...options, revision })) === undefined
+        ? []
+        : [{ id, job, kv }];
+    }),
+  );
+  await refreshWithin(clock, options);
+  return jobs.flat().map(({ id, job, kv }) =>
+    txn()
+      .if(compare(kv.key).modRevision.equals(kv.modRevision))
+      .then(...revival(layout, id, job, nameAfter(clock, 0, job.extras))),
+  );
+}
+
+/** Gives a dead job all its attempts again, in a new entry whose plain name is `plain`. */
+export function revival(layout: Layout, id: string, stored: StoredJob, plain: string): Operation[] {
+  const extras = { ...stored.extras, stack: undefined };
+  const job = { ...stored, id, failed: 0, error: null, diedAtMs: null, extras };
+  return [del(layout.dead + id), ...placement(layout, job, plain)];
+}
+
+/** Moves a delayed job to a new entry whose plain name is `plain`. */
+export function promotion(layout: Layout, { name, value }: Entry, plain: string): Operation[] {
+  const job = decodeJob(value);
+  const moved = placement(layout, { ...job, id: job.id ?? name }, plain);
+  return [del(layout.due + name), del(layout.delay + name), ...moved];
+}
+
+function placement({ due, job }: Layout, stored: StoredJob & { id: string }, plain: string): Operation[] {
+  const name = nameInLine(plain, stored.extras);
+  return [put(job + stored.id, name), put(due + name, encodeJob(stored))];
+}
+
+export async function promoteJob(
+  context: QueueContext,
+  id: string,
+  options: RequestOptions,
+): Promise<boolean> {
+  const { client, clock, layout } = context;
+  for (;;) {
+    const name = (await client.get(layout.job + id, options))?.text() ?? id;
+    const both = client.txn().then(get(layout.due + name), get(layout.delay + name));
+    const [kv = null, delay] = (await both.commit(options)).results.map(found);
+    if (kv === null) return false;
+    const job = decodeJob(kv.value);
+    if ((job.id ?? name) !== id) return false;
+    if (job.isDamaged === true) throw damagedJob(id);
+    if (delay === null && dueMsOf(name) <= (await timeOf(context, options))) return false;
+    const { succeeded } = await client
+      .txn()
+      .if(compare(kv.key).modRevision.equals(kv.modRevision))
+      .then(...promotion(layout, entryOf(name, kv), nameAfter(clock, 0, job.extras)))
+      .commit(options);
+    if (succeeded) return true;
+  }
+}
+
+export async function removeJob(
+  context: QueueContext,
+  id: string,
+  options: RequestOptions,
+): Promise<boolean> {
+  const { client, layout } = context;
+  for (;;) {
+    const { results } = await client
+      .txn()
+      .then(get(layout.job + id), get(layout.due + id), get(layout.result + id, { keysOnly: true }))
+      .commit(options);
+    const [pointer, first] = [found(results[0]), found(results[1])];
+    // A job without a key under `job` is still in its first entry, whose name is the id.
+    const kv = pointer ?? (first !== null && decodeJob(first.value).id === null ? first : null);
+    if (kv === null) return found(results[2]) !== null && deleteKey(context, layout.result + id, options);
+    const { succeeded } = await client
+      .txn()
+      .if(compare(kv.key).modRevision.equals(kv.modRevision))
+      .then(...removal(layout, id, pointer?.text() ?? id))
+      .commit(options);
+    if (succeeded) return true;
+  }
+}
+
+export async function purgeJobs(
+  context: QueueContext,
+  which: "dead" | "done" | "all",
+  options: RequestOptions,
+): Promise<number> {
+  const { client, clock, layout } = context;
+  const limit = pageOf(context);
+  const deleteAll = async (prefix: string, filter: { maxCreateRevision?: number } = {}): Promise<number> => {
+    let deleted = 0;
+    const paging = { ...options, ...filter, limit, keysOnly: true };
+    for await (const { entries } of pages(client, prefixed(prefix), paging))
+      deleted += await commitEach(
+        context,
+        entries.map(({ key }) => txn().then(del(key))),
+        options,
+      );
+    return deleted;
+  };
+  if (which === "done") return deleteAll(layout.result);
+  const revisionNow = async (): Promise<number> =>
+    (await client.txn().then(get(layout.job)).commit(options)).revision;
+  const startRevision = await revisionNow();
+  let removed = 0;
+  for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
+    for await (const { entries } of pages(client, prefixed(prefix), { ...options, limit })) {
+      const removals = entries.map(({ key, value }) => {
+        const rest = key.slice(prefix.length);
+        const keys =
+          prefix === layout.due
+            ? removal(layout, decodeJob(value).id ?? rest, rest)
+            : removal(layout, rest, "");
+        return txn()
+          .if(compare(key).version.greaterThan(0))
+          .then(...keys);
+      });
+      removed += await commitEach(context, removals, options);
+    }
+  }
+  if (which === "dead") return removed;
+  // A job that has failed or was retried meanwhile has a new entry, which the pass may have missed.
+  const moved = { ...options, limit, keysOnly: true, maxCreateRevision: await revisionNow() };
+  for await (const { entries } of pages(client, prefixed(layout.job), moved))
+    for (const { key } of entries)
+      if (await removeJob(context, key.slice(layout.job.length), options)) removed += 1;
+  // A claim from before the purge lists only entries that are gone now.
+  for (const prefix of [layout.claim, layout.claimed])
+    await deleteAll(prefix, { maxCreateRevision: startRevision });
+  removed += await deleteAll(layout.result);
+  await clock.erase(options);
+  return removed;
+}
+
+/** Deletes every key that a job can have. `name` is that of its entry, and is empty for a dead job. */
+export function removal({ dead, delay, due, job, payload }: Layout, id: string, name: string): Operation[] {
+  return [job + id, payload + id, dead + id, due + name, delay + name].map((key) => del(key));
+}
+
+/** Commits independent transactions together, and returns the number of those that succeeded. */
+async function commitEach({ client }: QueueContext, all: readonly Txn[], options: RequestOptions) {
+  const { results } = await client
+    .txn()
+    .then(...all)
+    .commit(options);
+  return results.filter((result) => result.kind === "txn" && result.succeeded).length;
+}
+
+function pageOf({ limits }: QueueContext): number {
+  return Math.max(1, Math.min(PAGE, Math.floor(limits().operationsInTxn / REMOVAL_OPERATIONS)));
+}

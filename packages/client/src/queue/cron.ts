@@ -1,0 +1,43 @@
+// The times of a cron expression. This file is imported only when a program has a schedule, and with it the parser.
+import { Cron } from "croner";
+import { setImmediate } from "@raftkv/protocol/timers";
+import { invalid } from "../base/invalid.js";
+
+/** The parser takes up to a millisecond for each time, so a long downtime is not counted to its end. */
+const MISSED_MAX = 1_000;
+const TIMES_PER_TURN = 16;
+
+export class CronTimes {
+  readonly #cron: Cron;
+
+  /** @throws {RaftKvError} INVALID_ARGUMENT. */
+  constructor({ cron, timeZone }: { readonly cron: string; readonly timeZone: string }) {
+    try {
+      // The parser would take a text with a colon for a single date.
+      if (cron.includes(":")) throw new Error("a date is no cron expression");
+      // With this rule a list of times such as 2:30 and 14:30 runs once a day each, also when the clocks change.
+      this.#cron = new Cron(cron, { timezone: timeZone, fixedTimeRule: "no-wildcard" });
+      // The parser checks the time zone only when it computes a time.
+      this.after(0);
+    } catch (cause) {
+      const subject = `the schedule ${JSON.stringify(cron)} in ${JSON.stringify(timeZone)}`;
+      throw invalid(`${subject} is not valid: ${(cause as Error).message}`, { cause });
+    }
+  }
+
+  /** Returns the first time after `ms`, or null if none is left. */
+  after(ms: number): number | null {
+    return this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
+  }
+
+  /** Counts the times in (dueMs, nowMs], and returns the first one after them. */
+  async since(dueMs: number, nowMs: number): Promise<{ missed: number; nextAtMs: number | null }> {
+    let [missed, nextAtMs] = [0, this.after(dueMs)];
+    while (nextAtMs !== null && nextAtMs <= nowMs) {
+      missed += 1;
+      nextAtMs = this.after(missed < MISSED_MAX ? nextAtMs : nowMs);
+      if (missed % TIMES_PER_TURN === 0) await new Promise<void>((resolve) => void setImmediate(resolve));
+    }
+    return { missed, nextAtMs };
+  }
+}

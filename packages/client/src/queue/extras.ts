@@ -1,0 +1,37 @@
+// The fields of a job that 0.3.0 does not know. They form one JSON object at the end of the job's header.
+
+export type Priority = "high" | "normal" | "low";
+
+export interface Extras {
+  readonly priority?: Priority | undefined;
+  readonly keepMs?: number | undefined;
+  readonly trace?: Readonly<Record<string, string>> | undefined;
+  readonly scheduledAtMs?: number | undefined;
+  readonly missed?: number | undefined;
+  /** The first frames of the last error's stack. */
+  readonly stack?: string | undefined;
+  /** What the handler of a finished job has returned. */
+  readonly result?: unknown;
+}
+
+/** The priorities in the order in which workers serve them. */
+export const PRIORITIES: readonly Priority[] = ["high", "normal", "low"];
+
+/** Leaves out every field of the wrong type, since another program may have written the header. */
+export function extrasOf(stored: object): Extras {
+  const { keepMs, missed, priority, result, scheduledAtMs, stack, trace } = stored as Extras;
+  const count = (value: number | undefined) => (Number.isSafeInteger(value) ? value : undefined);
+  return {
+    priority: PRIORITIES.find((one) => one === priority),
+    keepMs: count(keepMs),
+    trace: typeof trace === "object" && trace !== null ? trace : undefined,
+    scheduledAtMs: count(scheduledAtMs),
+    missed: count(missed),
+    stack: typeof stack === "string" ? stack : undefined,
+    result,
+  };
+}
+
+export function isEmpty(extras: Extras | undefined): boolean {
+  return extras === undefined || Object.values(extras).every((value) => value === undefined);
+}

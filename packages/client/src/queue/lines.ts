@@ -1,0 +1,48 @@
+// The entries of each priority form a line under `due`. A worker of 0.3.0 takes only entries with a plain name, so any
+// other name reserves a job for the workers that keep its guarantees. The `remove` of 0.3.0 still finds such a job (C17).
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import type { ClusterClock } from "./clock.js";
+import { PRIORITIES } from "./extras.js";
+import type { Extras, Priority } from "./extras.js";
+import { dueMsOf, isEntryName } from "./layout.js";
+
+/** The names of a line's entries lie in [start, end). */
+export interface Line {
+  readonly start: string;
+  readonly end: string;
+}
+
+const PREFIXES: Readonly<Record<Priority, string>> = { high: "high/", normal: "", low: "low/" };
+/** This mark follows the name, so that a reserved job keeps its place among the plain ones. */
+const RESERVED = "+";
+const ADDITIONS = /^(?:high|low)\/|\+$/;
+
+/** A name goes on with a digit after its prefix, and the colon follows the digits in ASCII. */
+export const LINES: readonly Line[] = PRIORITIES.map((priority) => ({
+  start: PREFIXES[priority],
+  end: `${PREFIXES[priority]}:`,
+}));
+
+/** Returns the name of a job's entry, given the name that a plain job would have. */
+export function nameInLine(plain: string, extras: Extras = {}): string {
+  const { keepMs, priority = "normal", scheduledAtMs } = extras;
+  if (priority !== "normal") return PREFIXES[priority] + plain;
+  return keepMs === undefined && scheduledAtMs === undefined ? plain : plain + RESERVED;
+}
+
+/** Returns a new plain name for a job that is due after `delayMs`. */
+export function nameAfter(clock: ClusterClock, delayMs: number, extras: Extras | undefined): string {
+  // Only the time 0 is due at once for every worker, however far its reading lags.
+  return delayMs === 0 && extras?.priority === "high" ? clock.nameAt(0) : clock.nameAfter(delayMs);
+}
+
+export function isNameInLine(name: string): boolean {
+  return isEntryName(name) || isEntryName(name.replace(ADDITIONS, ""));
+}
+
+/** Returns the Unix time at which an entry is due. A name that was made without the cluster's time has its maker's. */
+export function readyAtMsOf(name: string): number {
+  const dueMs = dueMsOf(name);
+  if (dueMs > TTL_MS_MAX) return dueMs;
+  return dueMs + Math.floor((parseInt(name.split("-")[1] ?? "", 36) || 0) / 1000);
+}

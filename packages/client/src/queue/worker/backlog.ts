@@ -1,0 +1,60 @@
+import type { RequestOptions } from "../../options/options.js";
+import type { WatchEvent } from "../../watch/event-batch.js";
+import type { Claim, Claims } from "../claims.js";
+import type { QueueContext } from "../context.js";
+import type { Entry } from "../layout.js";
+import { LINES } from "../lines.js";
+import { LineView } from "./line-view.js";
+import type { Choice } from "./line-view.js";
+
+/** A worker's view of the free jobs. It offers a job only when no line of a higher priority can have a due one (C17). */
+export class Backlog {
+  readonly #lines: readonly LineView[];
+
+  constructor(context: QueueContext, claims: Claims) {
+    this.#lines = LINES.map((line) => new LineView(context, claims, line));
+  }
+
+  /** Returns the first time after `nowMs` at which a line's next job may be due, or Infinity. */
+  nextDueMs(nowMs: number): number {
+    const times = this.#lines.map((line) => line.nextDueMs);
+    return Math.min(...times.filter((ms) => ms > nowMs));
+  }
+
+  /** Starts the reads that it takes to bring `wanted` due jobs of each line into view. */
+  read(wanted: number, nowMs: number, options: RequestOptions): Promise<void>[] {
+    return this.#lines.filter((line) => line.needsRead(wanted, nowMs)).map((line) => line.read(options));
+  }
+
+  /** Counts the due jobs that may be taken. */
+  countDue(nowMs: number): number {
+    let due = 0;
+    for (const line of this.#lines) {
+      due += line.countDue(nowMs);
+      if (line.hasUnreadDue(nowMs)) break;
+    }
+    return due;
+  }
+
+  /** Takes jobs as `LineView.take` does. The random choice never lets a job overtake one of a higher priority. */
+  take({ among, count, due, nowMs }: Choice & { nowMs: number }, admits: (entry: Entry) => boolean): Entry[] {
+    const taken: Entry[] = [];
+    let left = due;
+    for (const line of this.#lines) {
+      const own = Math.min(left, line.countDue(nowMs));
+      taken.push(
+        ...line.take({ count: count - taken.length, among: Math.min(among, own), due: own }, admits),
+      );
+      left -= own;
+    }
+    return taken;
+  }
+
+  claimed(claim: Claim): void {
+    for (const line of this.#lines) line.claimed(claim);
+  }
+
+  apply(events: readonly WatchEvent<string>[]): void {
+    for (const line of this.#lines) line.apply(events);
+  }
+}

@@ -1,0 +1,29 @@
+import type { Renewals } from "../../base/renewals.js";
+import type { Lease } from "../../model/lease.js";
+import type { Schema } from "../../model/schema.js";
+import type { QueueContext } from "../context.js";
+import type { JobHandler, Rate, WorkerErrorListener } from "../queue-options.js";
+import type { Batcher } from "./batcher.js";
+
+export interface WorkerConfig {
+  readonly context: QueueContext;
+  readonly schema: Schema<unknown, unknown> | null;
+  readonly handler: JobHandler;
+  readonly concurrency: number;
+  readonly timeLimitMs: number | null;
+  readonly rate: Rate | null;
+  readonly report: WorkerErrorListener;
+}
+
+/** The things that the parts of one shift share. */
+export interface RunContext extends WorkerConfig {
+  readonly batcher: Batcher;
+  readonly lease: Lease;
+  readonly renewals: Renewals;
+  /** Aborts when the shift ends. */
+  readonly signal: AbortSignal;
+  /** Makes the shift look at its state again in the next turn of the event loop. */
+  readonly wake: () => void;
+  /** Ends the shift and lets its lease expire, which returns its jobs to the queue. */
+  readonly abandon: (reason: unknown) => void;
+}

@@ -1,0 +1,50 @@
+import { toDuration } from "../queue-options.js";
+import type { Job } from "../queue-options.js";
+import type { HeldJob } from "./held-job.js";
+
+/** The part of a run that its handler can reach. */
+export interface Controls {
+  readonly signal: AbortSignal;
+  postpone(delayMs: number): void;
+  progress(value: unknown): void;
+}
+
+/** The first argument of a handler. Its functions are no own fields, because a program may send it to a thread. */
+export class HandlerJob implements Job {
+  /** The signal is an own field, which a copy such as `{ ...job }` keeps. It is made when it is first read. */
+  static readonly #SIGNAL = {
+    enumerable: true,
+    configurable: true,
+    get(this: HandlerJob): AbortSignal {
+      return this.#controls.signal;
+    },
+  };
+
+  readonly id: string;
+  readonly data: unknown;
+  readonly attempt: number;
+  readonly attempts: number;
+  readonly scheduledAtMs: number | null;
+  readonly missed: number;
+  declare readonly signal: AbortSignal;
+  readonly #controls: Controls;
+
+  constructor({ attempt, id, stored }: HeldJob, data: unknown, controls: Controls) {
+    this.id = id;
+    this.data = data;
+    this.attempt = attempt;
+    this.attempts = stored.attempts;
+    this.scheduledAtMs = stored.extras?.scheduledAtMs ?? null;
+    this.missed = stored.extras?.missed ?? 0;
+    this.#controls = controls;
+    Object.defineProperty(this, "signal", HandlerJob.#SIGNAL);
+  }
+
+  get postpone(): Job["postpone"] {
+    return (delayMs) => this.#controls.postpone(toDuration("the delay of postpone()", delayMs));
+  }
+
+  get progress(): Job["progress"] {
+    return (value) => this.#controls.progress(value);
+  }
+}

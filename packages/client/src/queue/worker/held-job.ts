@@ -1,0 +1,247 @@
+import { RaftKvError } from "@raftkv/protocol";
+import type { Compare } from "@raftkv/protocol";
+import { asBuffer } from "../../base/key-value-forms.js";
+import { compare, del, get, put } from "../../model/operations.js";
+import type { JobOperation, Operation } from "../../model/operations.js";
+import { encodeJson } from "../../model/schema.js";
+import { toOperation, txn } from "../../model/txn.js";
+import type { Attempt } from "../../recipes/stm-attempt.js";
+import { pause } from "../../recipes/waiting-line.js";
+import { found } from "../context.js";
+import { errorText, isOutage, stackOf } from "../failures.js";
+import { NO_DATA, damagedJob, decodeJob, encodeJob } from "../layout.js";
+import type { Entry, StoredJob } from "../layout.js";
+import { nameInLine } from "../lines.js";
+import type { RunContext } from "./config.js";
+
+const BACKOFF_MS_MAX = 3_600_000;
+
+/** Tells whether a step was committed, found the entry gone, or found that a key which the handler read has changed. */
+export type Ending = "committed" | "gone" | "conflict";
+
+/** One version of a job's entry that a claim holds, and the transactions that end it (C15). */
+export class HeldJob {
+  readonly entry: Entry;
+  readonly stored: StoredJob;
+  readonly id: string;
+  readonly attempt: number;
+  readonly #shift: RunContext;
+  readonly #key: string;
+
+  constructor(shift: RunContext, entry: Entry) {
+    this.#shift = shift;
+    this.entry = entry;
+    this.#key = shift.context.layout.due + entry.name;
+    this.stored = decodeJob(entry.value);
+    this.id = this.stored.id ?? entry.name;
+    this.attempt = this.stored.failed + 1;
+  }
+
+  /** Commits `operations` and resolves with their results, or with null if the entry is gone. */
+  async ifUnchanged(...operations: Operation[]) {
+    const step = txn()
+      .if(this.#isUnchanged())
+      .then(...operations);
+    const result = await this.#shift.batcher.commit({ operation: toOperation(step) });
+    return result.kind === "txn" && result.succeeded ? result.results : null;
+  }
+
+  /** Resolves with null if the entry is gone. */
+  async readPayload(): Promise<Uint8Array | null> {
+    const { context, signal } = this.#shift;
+    const key = context.layout.payload + this.id;
+    const readTogether = async () => (await this.ifUnchanged(get(key)))?.map(found)[0];
+    // A value may be larger than a transaction's answer. It belongs to this job if the entry has outlasted the read.
+    const readAlone = async () => {
+      const alone = await this.#outlastOutage(() => context.client.get(key, { signal }));
+      return (await this.ifUnchanged()) === null ? undefined : alone;
+    };
+    const kv = await readTogether().catch(ifTooLarge(readAlone));
+    if (kv === null) throw damagedJob(this.id);
+    return kv?.value ?? null;
+  }
+
+  /** Commits the handler's writes with the end of the job. */
+  finish(
+    tx: Attempt,
+    { compares, operations }: ReturnType<Attempt["changes"]>,
+    result: unknown,
+  ): Promise<Ending> {
+    const { layout } = this.#shift.context;
+    const { data, extras, id } = this.stored;
+    const ownKeys = [this.#key];
+    if (id !== null) ownKeys.push(layout.job + id);
+    if (data.length === 0) ownKeys.push(layout.payload + this.id);
+    const kept = extras?.keepMs === undefined ? [] : [this.#keep(result, extras.keepMs)];
+    if (operations.length === 0) return this.#end([...ownKeys.map((key) => del(key)), ...kept]);
+    // All compares see the state before the transaction, so a successor would find its id taken by this very job.
+    const successor = operations.find((operation) => this.#hasOwnId(operation));
+    const adding = successor?.nested?.then ?? [];
+    const reused = adding.map(({ op }) => (op.kind === "put" ? asBuffer(op.key).toString() : null));
+    const deletions = ownKeys.filter((key) => !reused.includes(key)).map((key) => del(key));
+    const others = operations.filter((operation) => operation !== successor);
+    return this.#end([...deletions, ...others, ...adding, ...kept], compares, tx.keys(""));
+  }
+
+  /** Counts the attempt, and makes the job wait for its backoff. */
+  fail(error: unknown): Promise<Ending> {
+    return this.#later(this.#failedWith(error), this.#backoffMs);
+  }
+
+  async bury(error: unknown): Promise<Ending> {
+    const { clock, layout } = this.#shift.context;
+    const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
+    const pointer = put(layout.job + this.id, "");
+    return this.#move(layout.dead + this.id, { ...this.#failedWith(error), diedAtMs }, [pointer]);
+  }
+
+  postpone(delayMs: number): Promise<Ending> {
+    return this.#later(this.stored, delayMs);
+  }
+
+  /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */
+  giveBack(): Promise<Ending> {
+    return this.#end([put(this.#key, this.entry.value)]);
+  }
+
+  /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
+  async recover(): Promise<void> {
+    const { attempts, crashes = 0, error: earlier } = this.stored;
+    const counted = { ...this.stored, failed: this.attempt };
+    if (this.attempt < attempts) {
+      // After its first attempt the job keeps its entry's name, and with it its position in the queue. Later, random
+      // pauses part the jobs of one batch, also for the workers of 0.3.0, which do not keep suspects apart.
+      if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(counted))]);
+      else
+        await this.#later({ ...counted, crashes: crashes + 1 }, Math.ceil(Math.random() * this.#backoffMs));
+      return;
+    }
+    const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;
+    const message = `the worker died or lost its lease during the last attempt${before}`;
+    if ((await this.bury(message)) === "committed")
+      this.#shift.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
+  }
+
+  get #backoffMs(): number {
+    const { backoffMs, failed } = this.stored;
+    return Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(failed, 32), BACKOFF_MS_MAX));
+  }
+
+  #failedWith(error: unknown): StoredJob {
+    const extras = { ...this.stored.extras, stack: stackOf(error) };
+    return { ...this.stored, failed: this.attempt, error: errorText(error), crashes: 0, extras };
+  }
+
+  #hasOwnId(operation: Operation): boolean {
+    const { id, namespace, op } = operation as Partial<JobOperation>;
+    const { layout, stm } = this.#shift.context;
+    if (id !== this.id || namespace !== stm.prefix || op?.kind !== "txn") return false;
+    return asBuffer(op.compares[0]?.range.start ?? NO_DATA).toString() === layout.job + id;
+  }
+
+  /** The handler has done its work, so a result that cannot be stored is dropped instead of causing another attempt. */
+  #keep(returned: unknown, keepMs: number): Operation {
+    const { context, report } = this.#shift;
+    const { valueBytes } = context.limits();
+    const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
+    const store = (value: Uint8Array) =>
+      put(context.layout.result + this.id, value, { ttlSeconds: keepMs / 1000 });
+    const { priority, scheduledAtMs } = done.extras ?? {};
+    try {
+      const result: unknown = returned === undefined ? undefined : JSON.parse(encodeJson(returned, null));
+      const value = encodeJob({ ...done, extras: { ...done.extras, result } });
+      if (value.length <= valueBytes) return store(value);
+      throw new RaftKvError("TOO_LARGE", `it does not fit into a value of ${valueBytes} bytes`);
+    } catch (cause) {
+      report(
+        new RaftKvError("INVALID_VALUE", `the result of the job ${this.id} is not kept`, { cause }),
+        null,
+      );
+      return store(encodeJob({ ...done, error: null, extras: { priority, scheduledAtMs } }));
+    }
+  }
+
+  /** Moves the job to a later entry of its line. */
+  async #later(job: StoredJob, delayMs: number): Promise<Ending> {
+    const { clock, layout } = this.#shift.context;
+    const hasTime = await this.#readClock();
+    // A worker without the cluster's time only knows that the time 0 is due, so an expiring key holds the job back.
+    const name = nameInLine(hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0), job.extras);
+    const writes = [put(layout.job + this.id, name)];
+    if (!hasTime && delayMs > 0) writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
+    return this.#move(layout.due + name, job, writes);
+  }
+
+  /** Stores the job under another key. */
+  #move(key: string, job: StoredJob, writes: readonly Operation[]): Promise<Ending> {
+    const store = (changes: Partial<StoredJob>, ...more: Operation[]) =>
+      this.#end([
+        del(this.#key),
+        put(key, encodeJob({ ...job, id: this.id, ...changes })),
+        ...writes,
+        ...more,
+      ]);
+    // If the cluster's limit for a value is too small, the data moves to a key of its own, and then the error is left
+    // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
+    const payloadKey = this.#shift.context.layout.payload + this.id;
+    const apart = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
+    const extras = { ...job.extras, stack: undefined, trace: undefined };
+    return store({})
+      .catch(ifTooLarge(() => store({ data: NO_DATA, extras }, ...apart)))
+      .catch(ifTooLarge(() => store({ data: NO_DATA, extras, error: null }, ...apart)));
+  }
+
+  /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
+  async #readClock(): Promise<boolean> {
+    const { context, report, signal } = this.#shift;
+    try {
+      await this.#outlastOutage(() => context.clock.refresh());
+      return true;
+    } catch (error) {
+      signal.throwIfAborted();
+      report(error, null);
+      return false;
+    }
+  }
+
+  async #outlastOutage<T>(request: () => Promise<T>): Promise<T> {
+    for (let tries = 0; ; tries += 1) {
+      try {
+        return await request();
+      } catch (error) {
+        if (!isOutage(error)) throw error;
+        await pause(tries, null);
+        this.#shift.signal.throwIfAborted();
+      }
+    }
+  }
+
+  #isUnchanged(): Compare {
+    return compare(this.#key).modRevision.equals(this.entry.revision);
+  }
+
+  /**
+   * Commits `writes`, which delete or rewrite the entry, provided that the entry and `reads` are unchanged (C15). A step
+   * that is sent twice finds the entry gone, and does nothing.
+   */
+  async #end(
+    writes: readonly Operation[],
+    reads: readonly Compare[] = [],
+    keys?: ReadonlyMap<string, boolean>,
+  ): Promise<Ending> {
+    const end = txn()
+      .if(this.#isUnchanged(), ...reads)
+      .then(...writes);
+    const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
+    const result = await this.#shift.batcher.commit({ operation, keys });
+    if (result.kind !== "txn" || result.succeeded) return "committed";
+    return found(result.results[0])?.modRevision === this.entry.revision ? "conflict" : "gone";
+  }
+}
+
+function ifTooLarge<T>(instead: () => T): (refusal: unknown) => T {
+  return (refusal) => {
+    if (refusal instanceof RaftKvError && refusal.code === "TOO_LARGE") return instead();
+    throw refusal;
+  };
+}

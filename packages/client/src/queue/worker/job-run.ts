@@ -1,0 +1,232 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
+import type { Timer } from "@raftkv/protocol/timers";
+import { decodeJson } from "../../model/schema.js";
+import type { Attempt } from "../../recipes/stm-attempt.js";
+import { transact } from "../../recipes/stm.js";
+import { JOB_END, JOB_START } from "../diagnostics.js";
+import type { JobAttemptMessage, JobOutcome } from "../diagnostics.js";
+import { isPermanent } from "../failures.js";
+import { damagedJob } from "../layout.js";
+import type { Entry } from "../layout.js";
+import type { RunContext } from "./config.js";
+import { HandlerJob } from "./handler-job.js";
+import type { Controls } from "./handler-job.js";
+import { HeldJob } from "./held-job.js";
+import type { Ending } from "./held-job.js";
+import { Progress } from "./progress.js";
+
+/** A handler whose reads conflict is run again within the same attempt, for this long after the first conflict. */
+const CONFLICTS_MS = 60_000;
+/** A handler that has not returned this long after its job was removed is reported. */
+const STUCK_MS = 10_000;
+
+/** One attempt at a job, from its claim until the job is done, dead or put back. */
+export class JobRun implements Controls {
+  /** Whether the handler has returned and will not run again. */
+  isEnding = false;
+  readonly #shift: RunContext;
+  readonly #job: HeldJob;
+  /** The job's data, or the reason why it is not at hand. */
+  #data: Uint8Array | { readonly error: unknown };
+  /** A controller is costly, so it is made only when the handler asks for its signal or the run is aborted. */
+  #stop: AbortController | null = null;
+  /** Whether the end of the job is on its way, or has been committed. */
+  #isCommitting = false;
+  #isGone = false;
+  /** Whether the job is no longer this run's to end, because it was removed or the shift is over. */
+  #isVoid = false;
+  /** Why the run does not wait for its handler any longer, and whether the attempt then counts. */
+  #cut: { readonly reason: unknown; readonly isFailure: boolean } | null = null;
+  /** This is set while the run waits for its handler. */
+  #stopWaiting: ((reason: unknown) => void) | null = null;
+  #timer: Timer | null = null;
+  #postponedMs: number | null = null;
+  #result: unknown;
+  #progress: Progress | null = null;
+  #message: JobAttemptMessage | null = null;
+  #outcome: JobOutcome = "interrupted";
+
+  constructor(shift: RunContext, entry: Entry) {
+    this.#shift = shift;
+    this.#job = new HeldJob(shift, entry);
+    const { id, stored } = this.#job;
+    this.#data = stored.isDamaged === true ? { error: damagedJob(id) } : stored.data;
+  }
+
+  /** Whether the data is stored apart from the entry, so that `loadPayload` must come before `run`. */
+  get hasPayload(): boolean {
+    return this.#job.stored.data.length === 0 && this.#job.stored.isDamaged !== true;
+  }
+
+  get signal(): AbortSignal {
+    return (this.#stop ??= new AbortController()).signal;
+  }
+
+  postpone(delayMs: number): void {
+    this.#postponedMs = delayMs;
+  }
+
+  progress(value: unknown): void {
+    if (this.#stopWaiting !== null) (this.#progress ??= new Progress(this.#shift, this.#job)).set(value);
+  }
+
+  /** Tells the handler that the job is no longer its own. Only a worker with a time limit lets go of the handler. */
+  abort(reason: unknown): void {
+    this.#isVoid = true;
+    (this.#stop ??= new AbortController()).abort(reason);
+    if (this.#shift.timeLimitMs !== null) this.#stopWaiting?.(reason);
+  }
+
+  /** Aborts the handler and lets go of it. A commit that is on its way comes first, because it may end the job (C18). */
+  cutShort(reason: unknown, { isFailure }: { readonly isFailure: boolean }): void {
+    this.#cut ??= { reason, isFailure };
+    if (this.#isCommitting) return;
+    (this.#stop ??= new AbortController()).abort(this.#cut.reason);
+    this.#stopWaiting?.(this.#cut.reason);
+  }
+
+  /** Reacts to the end of the entry, which during a commit is probably this run's own doing. */
+  entryGone(): void {
+    this.#isGone = true;
+    if (this.#isCommitting || this.#isVoid) return;
+    this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
+    if (this.#stopWaiting === null || this.#shift.timeLimitMs !== null) return;
+    const message = `the job ${this.#job.id} was removed, but its handler has not returned and keeps its place: set timeLimitMs`;
+    const report = (): void => this.#shift.report(new RaftKvError("TIMEOUT", message), null);
+    this.#timer = setTimeout(report, STUCK_MS).unref();
+  }
+
+  /** Never rejects. A failure counts as the attempt's error. */
+  async loadPayload(): Promise<void> {
+    const data = await this.#job.readPayload().catch((error: unknown) => ({ error }));
+    if (data === null) this.entryGone();
+    else this.#data = data;
+  }
+
+  /** Takes the place of `run` for a job that must not begin. It never rejects. */
+  async giveBack(): Promise<void> {
+    await this.#settle(() => this.#job.giveBack());
+  }
+
+  /** Never rejects. */
+  async run(): Promise<void> {
+    this.#begin();
+    try {
+      await new Promise((resolve, reject) => {
+        this.#stopWaiting = reject;
+        if ("error" in this.#data) reject(this.#data.error);
+        else this.#handle(this.#data).then(resolve, reject);
+      });
+      this.#leaveHandler();
+    } catch (error) {
+      this.#leaveHandler();
+      this.#shift.renewals.keepUp();
+      if (this.#message !== null) this.#message.error = error;
+      if (!this.#isVoid) await (this.#cut?.isFailure === false ? this.giveBack() : this.#fail(error));
+    }
+    void this.#progress?.close();
+    if (this.#message !== null) JOB_END.publish(Object.assign(this.#message, { outcome: this.#outcome }));
+  }
+
+  #begin(): void {
+    const { context, timeLimitMs } = this.#shift;
+    if (timeLimitMs !== null) {
+      const late = () =>
+        new RaftKvError("TIMEOUT", `the attempt has reached its time limit of ${timeLimitMs} ms`);
+      this.#timer = setTimeout(() => this.cutShort(late(), { isFailure: true }), timeLimitMs);
+    }
+    if (!JOB_START.hasSubscribers && !JOB_END.hasSubscribers) return;
+    const { attempt, id, stored } = this.#job;
+    const [queue, trace] = [context.name, { ...stored.extras?.trace }];
+    this.#message = {
+      queue,
+      id,
+      attempt,
+      trace,
+      around: (handler) => handler(),
+      outcome: null,
+      error: undefined,
+    };
+    JOB_START.publish(this.#message);
+  }
+
+  #leaveHandler(): void {
+    this.#stopWaiting = null;
+    clearTimeout(this.#timer);
+  }
+
+  #handle(data: Uint8Array): Promise<unknown> {
+    const { context, handler, renewals, schema, signal } = this.#shift;
+    const call = (tx: Attempt): unknown => {
+      this.#stop?.signal.throwIfAborted();
+      this.#postponedMs = null;
+      // The data is parsed for each run, because a handler may change it.
+      const job = new HandlerJob(this.#job, decodeJson(data, schema, "the job's data"), this);
+      renewals.keepUp();
+      return this.#message === null ? handler(job, tx) : this.#message.around(() => handler(job, tx));
+    };
+    const isKept = this.#job.stored.extras?.keepMs !== undefined;
+    return transact(context.stm, isKept ? async (tx) => (this.#result = await call(tx)) : call, {
+      timeoutMs: CONFLICTS_MS,
+      requestMsMin: CONFLICTS_MS,
+      isTimedFromConflict: true,
+      signal,
+      commit: (tx) => this.#finish(tx),
+    });
+  }
+
+  /** Resolves with false if the handler must run again. */
+  async #finish(tx: Attempt): Promise<boolean> {
+    this.#shift.renewals.keepUp();
+    // A handler that returns after the abort may have left its work undone.
+    this.#stop?.signal.throwIfAborted();
+    const [changes, delayMs] = [tx.changes(), this.#postponedMs];
+    if (delayMs !== null || changes.compares.length === 0) this.#markEnding();
+    this.#isCommitting = true;
+    try {
+      const ending = await (delayMs === null
+        ? this.#job.finish(tx, changes, this.#result)
+        : this.#job.postpone(delayMs));
+      if (ending === "committed") this.#outcome = delayMs === null ? "done" : "postponed";
+      if (ending === "conflict") this.#resume();
+      return ending !== "conflict";
+    } catch (error) {
+      this.#resume();
+      throw error;
+    }
+  }
+
+  async #fail(error: unknown): Promise<void> {
+    const { attempt, id, stored } = this.#job;
+    const isDead = attempt >= stored.attempts || isPermanent(error);
+    this.#shift.report(error, { id, attempt, isDead });
+    const isStored = await this.#settle(() => (isDead ? this.#job.bury(error) : this.#job.fail(error)));
+    if (isStored) this.#outcome = isDead ? "dead" : "failed";
+  }
+
+  /** Ends the attempt without the handler's writes. Resolves with false if that did not happen. */
+  async #settle(end: () => Promise<Ending>): Promise<boolean> {
+    this.#markEnding();
+    this.#isCommitting = true;
+    try {
+      return (await end()) === "committed";
+    } catch (error) {
+      // Only the end of the lease can now return the job to the queue.
+      if (!this.#isGone) this.#shift.abandon(error);
+      return false;
+    }
+  }
+
+  #markEnding(): void {
+    this.isEnding = true;
+    this.#shift.wake();
+  }
+
+  /** The commit has failed, so whatever has happened in the meantime takes effect now. */
+  #resume(): void {
+    this.#isCommitting = false;
+    if (this.#isGone) this.entryGone();
+    if (this.#cut !== null) this.cutShort(this.#cut.reason, this.#cut);
+  }
+}

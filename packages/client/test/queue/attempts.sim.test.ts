@@ -1,0 +1,203 @@
+import { PermanentError } from "@raftkv/client";
+import type { RaftKvError } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { pause } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
+
+describe("the control over an attempt (C18)", () => {
+  it(
+    "fails an attempt at its time limit, frees its place, and discards the writes of a handler that goes on",
+    onOneNode(async ({ client, jobs }) => {
+      await jobs.add("hangs", { id: "hangs", attempts: 2, backoffMs: 0 });
+      await jobs.add("late", { id: "late", attempts: 1 });
+      await jobs.add("quick");
+      const reasons: string[] = [];
+      jobs.work(
+        async ({ data, signal }, tx) => {
+          void abortOf(signal).then((reason) => reasons.push((reason as RaftKvError).code));
+          tx.put(`done/${String(data)}`, "");
+          if (data === "hangs") await forEver();
+          // This handler returns while the failure of its attempt is on its way.
+          if (data === "late") await abortOf(signal);
+        },
+        { timeLimitMs: 2_000, ...QUIET },
+      );
+      await reaches(jobs, { dead: 2 });
+      const dead = (await all(jobs.dead())).map(({ attempts, error }) => `${attempts} ${error}`);
+      const error = "TIMEOUT: the attempt has reached its time limit of 2000 ms";
+      expect(dead).to.deep.equal([`2 ${error}`, `1 ${error}`]);
+      expect(reasons).to.deep.equal(["TIMEOUT", "TIMEOUT", "TIMEOUT"]);
+      const { entries } = await client.getRange({ prefix: "done/" });
+      expect(entries.map(({ key }) => key)).to.deep.equal(["done/quick"]);
+    }),
+  );
+
+  it(
+    "lets a commit that is on its way at the time limit end the job",
+    onOneNode(async ({ cluster, jobs }) => {
+      await jobs.add(1, { attempts: 1 });
+      const reports: unknown[] = [];
+      jobs.work(
+        () => {
+          const release = cluster.holdLog("n1");
+          void pause(1_000).then(release);
+        },
+        { timeLimitMs: 200, onError: (error) => reports.push(error) },
+      );
+      await reaches(jobs);
+      expect(reports).to.deep.equal([]);
+    }),
+  );
+
+  for (const timeLimitMs of [undefined, 3_600_000])
+    it(
+      `${timeLimitMs === undefined ? "reports" : "with a time limit, lets go of"} the handler of a removed job`,
+      onOneNode(async ({ jobs }) => {
+        for (const id of ["hangs", "next"]) await jobs.add(null, { id });
+        const seen: string[] = [];
+        jobs.work(({ id }) => (seen.push(id), id === "hangs" ? forEver() : null), {
+          timeLimitMs,
+          onError: (error) => seen.push((error as Error).message.split(":")[0] ?? ""),
+        });
+        await until("the first job runs", () => seen.length === 1, LONG);
+        await jobs.remove("hangs");
+        await pause(60_000);
+        const stuck = "the job hangs was removed, but its handler has not returned and keeps its place";
+        expect(seen).to.deep.equal(["hangs", timeLimitMs === undefined ? stuck : "next"]);
+      }),
+    );
+
+  it(
+    "buries a job at once for a PermanentError, also of another copy of the library",
+    onOneNode(async ({ jobs }) => {
+      await jobs.add(1, { id: "a" });
+      const reports: unknown[] = [];
+      jobs.work(() => Promise.reject(new PermanentError("no such user")), {
+        onError: (_, job) => reports.push(job),
+      });
+      await reaches(jobs, { dead: 1 });
+      expect(reports).to.deep.equal([{ id: "a", attempt: 1, isDead: true }]);
+      expect(await jobs.get("a")).to.include({ error: "no such user", failures: 1, attempts: 5 });
+    }),
+  );
+
+  it(
+    "postpones a job without its writes and without counting the attempt",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const { id } = await jobs.add("x".repeat(2_000), { attempts: 1 });
+      const runs: { attempt: number; atMs: number; refusal: unknown }[] = [];
+      jobs.work(async ({ attempt, postpone }, tx) => {
+        runs.push({ attempt, atMs: cluster.world.nowMs, refusal: await codeOf(() => postpone(-1)) });
+        tx.increment("count");
+        if (runs.length < 3) postpone(5_000);
+      });
+      await reaches(jobs, { delayed: 1 });
+      expect(await jobs.get(id)).to.include({ state: "delayed", failures: 0, error: null });
+      await reaches(jobs);
+      expect(runs.map(({ attempt, refusal }) => `${attempt} ${String(refusal)}`)).to.deep.equal(
+        Array(3).fill("1 INVALID_ARGUMENT"),
+      );
+      expect((runs[2]?.atMs ?? 0) - (runs[0]?.atMs ?? 0)).to.be.within(9_990, 11_000);
+      expect((await client.get("count"))?.text()).to.equal("1");
+    }),
+  );
+
+  it(
+    "ends a worker after its grace, and returns the unfinished jobs to their places uncounted",
+    onOneNode(async ({ client, jobs }) => {
+      for (const id of ["hangs", "quick", "stops"]) await jobs.add(null, { id, attempts: 1 });
+      const reasons: string[] = [];
+      const worker = jobs.work(
+        async ({ id, signal }, tx) => {
+          tx.put(`done/${id}`, "");
+          if (id === "hangs") await forEver();
+          if (id === "quick") await pause(1_000);
+          else reasons.push(((await abortOf(signal)) as RaftKvError).code);
+        },
+        { concurrency: 3 },
+      );
+      await reaches(jobs, { active: 3 });
+      await jobs.add(null, { id: "last" });
+      await Promise.all([worker.close(), worker.close({ graceMs: 3_000 })]);
+      const waiting = await all(jobs.list({ state: "waiting" }));
+      expect(waiting.map(({ failures, id }) => `${id} ${failures}`)).to.deep.equal([
+        "hangs 0",
+        "stops 0",
+        "last 0",
+      ]);
+      expect([reasons, await client.count({ prefix: "done/" })]).to.deep.equal([["CLOSED"], 1]);
+      expect((await storedKeys(client)).filter((key) => key.startsWith("claim"))).to.deep.equal([]);
+    }),
+  );
+
+  it(
+    "ends a worker with a grace although the cluster is gone",
+    onOneNode(async ({ cluster, jobs }) => {
+      await jobs.add(1);
+      const worker = jobs.work(forEver, QUIET);
+      await reaches(jobs, { active: 1 });
+      cluster.kill("n1");
+      const startMs = cluster.world.nowMs;
+      await worker.close({ graceMs: 1_000 });
+      expect(cluster.world.nowMs - startMs).to.be.below(11_000);
+    }),
+  );
+
+  it(
+    "lets a handler enqueue its own id, whether the data is large or small",
+    onOneNode(async ({ client, jobs }) => {
+      const lengths = [2_000, 3_000, 1, 2, 4_000];
+      await jobs.add("x".repeat(5_000));
+      const seen: number[] = [];
+      const ids = new Set<string>();
+      const worker = jobs.work(({ data, id }, tx) => {
+        const next = lengths[seen.push(String(data).length) - 1];
+        ids.add(id);
+        if (next !== undefined) tx.enqueue(jobs.job("x".repeat(next), { id, delayMs: 100 }));
+      });
+      await reaches(jobs);
+      await worker.close();
+      expect([seen, ids.size, await storedKeys(client)]).to.deep.equal([[5_000, ...lengths], 1, []]);
+    }),
+  );
+
+  it(
+    "stores an error with its causes and the head of its stack, until the job is retried",
+    onOneNode(async ({ jobs }) => {
+      const refused = Object.assign(new Error("no route"), { code: "EHOSTUNREACH" });
+      const cause = new AggregateError([new Error("connect ECONNREFUSED ::1:80"), refused], "");
+      const error = new Error("fetch failed", { cause });
+      Object.assign(refused, { cause: error });
+      await jobs.add(1, { id: "a", attempts: 1 });
+      const worker = jobs.work(() => Promise.reject(error), QUIET);
+      await reaches(jobs, { dead: 1 });
+      await worker.close();
+      const job = await jobs.get("a");
+      expect(job?.error?.split("; caused by: ")).to.deep.equal([
+        "fetch failed",
+        "AggregateError",
+        "connect ECONNREFUSED ::1:80",
+        "EHOSTUNREACH: no route",
+      ]);
+      expect(job?.stack).to.match(/^at .*attempts\.sim\.test/);
+      await jobs.retry("a");
+      expect(await jobs.get("a")).to.include({ state: "waiting", error: null, stack: null });
+    }),
+  );
+
+  it(
+    "gives the handler a job that can be copied and sent to a thread",
+    onOneNode(async ({ jobs }) => {
+      await jobs.add(1, { id: "a" });
+      const copies: object[] = [];
+      jobs.work((job) => {
+        const { signal, ...rest } = job;
+        copies.push({ ...structuredClone(rest), isAborted: signal.aborted, fields: Object.keys(job).length });
+      });
+      await reaches(jobs);
+      const fields = { id: "a", data: 1, attempt: 1, attempts: 5, scheduledAtMs: null, missed: 0 };
+      expect(copies).to.deep.equal([{ ...fields, isAborted: false, fields: 7 }]);
+    }),
+  );
+});

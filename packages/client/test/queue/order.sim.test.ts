@@ -1,0 +1,205 @@
+import type { Client, RaftKvError } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
+
+const ROOT = "queues/jobs/v1/";
+/** A worker of 0.3.0 takes the entries whose keys match this, and recovers the claims under `claim/`. */
+const PLAIN_ENTRY = /^due\/\d{15}-[0-9a-z]{12}-[0-9a-f]{16}$/;
+
+describe("the priorities of a queue (C17)", () => {
+  it(
+    "serve each line in order, and a lower one only when the higher ones have no due job",
+    onOneNode(async ({ jobs }) => {
+      await jobs.add("high later", { priority: "high", delayMs: 5_000 });
+      for (const at of [1, 2]) {
+        await jobs.add(`low ${at}`, { priority: "low" });
+        await jobs.add(`normal ${at}`);
+        await jobs.add(`kept ${at}`, { keepMs: 1_000, priority: "normal" });
+        await jobs.add(`high ${at}`, { priority: "high", backoffMs: 0 });
+      }
+      const seen: unknown[] = [];
+      jobs.work(({ attempt, data }) => {
+        seen.push(data);
+        if (data === "high 1" && attempt === 1) throw new Error("no");
+        return pause(100);
+      }, QUIET);
+      await reaches(jobs);
+      const order = "high 1,high 2,high 1,normal 1,kept 1,normal 2,kept 2,low 1,low 2,high later";
+      expect(seen.join()).to.equal(order);
+    }),
+  );
+
+  it(
+    "hold over many pages, and among workers that choose at random",
+    onOneNode(async ({ cluster, jobs }) => {
+      for (const priority of ["low", "high"] as const)
+        await Promise.all(Array.from({ length: 1_500 }, () => jobs.add(priority, { priority })));
+      const seen: unknown[] = [];
+      for (let at = 0; at < 3; at += 1)
+        (await cluster.connect()).queue("jobs").work(({ data }) => seen.push(data), { concurrency: 16 });
+      await reaches(jobs);
+      // The last urgent jobs may be claimed and not yet begun.
+      expect(seen.indexOf("low")).to.be.at.least(1_500 - 3 * 16);
+    }),
+  );
+
+  it(
+    "keep a job that needs a newer worker, and its claim, out of the sight of 0.3.0",
+    onOneNode(async ({ client, jobs }) => {
+      for (const options of [{ priority: "high" }, { priority: "low" }, { keepMs: 1 }] as const)
+        await jobs.add(0, options);
+      jobs.work(forEver, { concurrency: 4 });
+      await reaches(jobs, { active: 3 });
+      const seenByOld = async () =>
+        (await storedKeys(client)).filter((key) => PLAIN_ENTRY.test(key) || key.startsWith("claim/"));
+      expect(await seenByOld()).to.deep.equal([]);
+      await jobs.add(0, { priority: "normal", keepMs: 0 });
+      await reaches(jobs, { active: 4 });
+      expect(await seenByOld()).to.have.length(2);
+    }),
+  );
+
+  it(
+    "outlast the death of a worker, as keepMs does",
+    onOneNode(async ({ cluster, jobs }) => {
+      await jobs.add(0, { id: "a", priority: "low", keepMs: 60_000, backoffMs: 0 });
+      for (const _ of [1, 2]) {
+        const own = await cluster.connect();
+        own.queue("jobs").work(() => own.close(), { ttlSeconds: 1 });
+        await pause(5_000);
+      }
+      jobs.work(() => "sent");
+      await reaches(jobs);
+      expect(await jobs.get("a")).to.include({ state: "done", priority: "low", failures: 2, result: "sent" });
+    }),
+  );
+});
+
+describe("the pause of a queue (C18)", () => {
+  it(
+    "lets running jobs end, begins none in any worker, and ends with resume",
+    onOneNode(async ({ cluster, jobs }) => {
+      const seen: unknown[] = [];
+      const work = async () =>
+        (await cluster.connect()).queue("jobs").work(({ data }) => (seen.push(data), pause(2_000)));
+      await jobs.add(1);
+      await work();
+      await until("the first job runs", () => seen.length === 1, LONG);
+      for (const _ of [1, 2]) await jobs.pause();
+      await jobs.add(2, { priority: "high" });
+      await work();
+      await pause(30_000);
+      expect([seen, await jobs.status()]).to.containSubset([[1], { waiting: 1, active: 0, paused: true }]);
+      for (const _ of [1, 2]) await jobs.resume();
+      await reaches(jobs);
+      expect(seen).to.deep.equal([1, 2]);
+    }),
+  );
+
+  it(
+    "returns a job uncounted whose claim arrives after the pause",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const attempts: number[] = [];
+      jobs.work(({ attempt }) => attempts.push(attempt), QUIET);
+      await jobs.add(0, { attempts: 1, delayMs: 2_000 });
+      await pause(1_500);
+      // The pause is in the log, but not yet applied, when the job becomes due.
+      const release = cluster.holdLog("n1");
+      const pausing = client.put(`${ROOT}control/paused`, "");
+      await pause(1_000);
+      release();
+      const { revision } = await pausing;
+      await pause(5_000);
+      const { entries } = await client.getRange({ prefix: `${ROOT}due/` });
+      expect([attempts, entries.map(({ modRevision }) => modRevision > revision)]).to.deep.equal([
+        [],
+        [true],
+      ]);
+      await jobs.resume();
+      await reaches(jobs);
+      expect(attempts).to.deep.equal([1]);
+    }),
+  );
+
+  it(
+    "is refused beside a worker of 0.3.0, and one that starts later is reported",
+    onOneNode(async ({ client, jobs }) => {
+      const reports: string[] = [];
+      jobs.work(() => {}, { onError: (error) => reports.push((error as RaftKvError).code) });
+      await client.put(`${ROOT}claimer/old`, "");
+      expect(await codeOf(() => jobs.pause())).to.equal("NOT_UPGRADED");
+      await client.delete(`${ROOT}claimer/old`);
+      await jobs.pause();
+      await client.put(`${ROOT}claimer/later`, "");
+      await jobs.add(1);
+      await pause(1_000);
+      expect(reports).to.deep.equal(["NOT_UPGRADED"]);
+      expect(await jobs.status()).to.include({ paused: true, workers: 2, outdatedWorkers: 1 });
+    }),
+  );
+});
+
+describe("the rate of a queue (C20)", () => {
+  const fill = (client: Client, count: number) =>
+    Promise.all(Array.from({ length: count }, (_, at) => client.queue("jobs").add(at)));
+
+  it("holds in every window for three workers over a killed leader, and is nearly reached", () =>
+    simulate({ nodes: 3 }, async (cluster, leader) => {
+      const client = await cluster.connect();
+      await fill(client, 3_200);
+      // A start belongs to the window of its worker's reading, which lags by a few milliseconds at most.
+      const starts: number[] = [];
+      const note = (): number => starts.push(cluster.driver.machine.wallMs(cluster.world.nowMs));
+      for (let at = 0; at < 3; at += 1)
+        (await cluster.connect()).queue("jobs").work(() => (note(), pause(20)), {
+          concurrency: 8,
+          rate: { max: 50, perMs: 1_000 },
+          ...QUIET,
+        });
+      await pause(10_000 + cluster.world.random.below(400));
+      cluster.kill(leader.name);
+      await pause(50_000);
+      const perWindow = new Map<number, number>();
+      for (const window of starts.map((ms) => Math.floor(ms / 1_000)))
+        perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
+      expect(Math.max(...perWindow.values())).to.equal(50);
+      expect(starts.length / 61).to.be.at.least(45);
+    }));
+
+  it(
+    "does not add permits that an outage has delayed to those of a later window",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      await fill(client, 40);
+      const windows: number[] = [];
+      const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
+      jobs.work(() => windows.push(Math.floor(wallMs() / 1_000)), {
+        concurrency: 16,
+        rate: { max: 5, perMs: 1_000 },
+        ...QUIET,
+      });
+      await pause(2_900 - (wallMs() % 1_000));
+      const release = cluster.holdLog("n1");
+      await pause(1_600);
+      release();
+      await reaches(jobs);
+      expect(Math.max(...windows.map((window) => windows.filter((one) => one === window).length))).to.equal(
+        5,
+      );
+    }),
+  );
+
+  it(
+    "leaves the jobs over the limit waiting in order, and closes without waiting for the next window",
+    onOneNode(async ({ client, jobs }) => {
+      await fill(client, 10);
+      const worker = jobs.work(() => {}, { concurrency: 16, rate: { max: 3, perMs: 2 ** 31 - 1 } });
+      await reaches(jobs, { waiting: 7 });
+      await pause(10_000);
+      await worker.close();
+      const waiting = await all(jobs.list({ state: "waiting" }));
+      expect(waiting.map(({ data }) => data)).to.deep.equal([3, 4, 5, 6, 7, 8, 9]);
+    }),
+  );
+});
