@@ -36,6 +36,8 @@ export class Logins {
   readonly #owner: LoginsOwner;
   /** The login in progress on each connection. Concurrent callers share it. */
   readonly #inProgress = new Map<Connection, Promise<RaftKvError | null>>();
+  /** The connections whose node has heard that their certificate does not count. */
+  readonly #disowned = new WeakSet<Connection>();
   readonly #timers = new Set<Timer>();
   #ticket: string | null = null;
   #byPassword: Promise<unknown> | null = null;
@@ -99,7 +101,10 @@ export class Logins {
       this.#ask(connection, { kind: "password", name: this.#credentials.user, password });
     const byPassword = this.#credentials.password().then(logInWith, async (error: unknown) => {
       // A node that hears of no login takes the connection for its certificate's user, who may be another (A5).
-      if (this.#owner.hasTls === true) await logInWith(new Uint8Array()).catch(() => undefined);
+      if (this.#owner.hasTls === true && !this.#disowned.has(connection))
+        await logInWith(new Uint8Array()).catch(({ code }: RaftKvError) => {
+          if (code === "LOGIN_FAILED") this.#disowned.add(connection);
+        });
       throw error;
     });
     this.#byPassword = byPassword;

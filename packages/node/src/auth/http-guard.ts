@@ -75,7 +75,8 @@ async function loginOf(
   }
   const pair = Buffer.from(credentials, "base64");
   const colon = pair.indexOf(COLON);
-  if (scheme.toLowerCase() !== "basic" || colon === -1) return base;
+  if (scheme.toLowerCase() !== "basic") return base;
+  if (colon === -1) return base.anonymous();
   const isWanted = (): boolean => !socket.destroyed && performance.now() <= expiresAtMs;
   return authority.ofPassword(base, pair.toString("utf8", 0, colon), pair.subarray(colon + 1), isWanted);
 }

@@ -13,6 +13,7 @@ export class Login {
   readonly proven: number;
   /** The common name of a verified client certificate, encoded by `storedName`. */
   readonly #certified: string | null;
+  #anonymous: Login | null = null;
 
   constructor(address: string, proven: number, certified: string | null = null) {
     this.address = address;
@@ -27,7 +28,8 @@ export class Login {
 
   /** Returns a login from the same address that names no user. A rejected proof must not leave the certificate's (A5). */
   anonymous(): Login {
-    return new Login(this.address, 0);
+    // The queue of passwords knows a connection by its login, so each connection must keep one (A7).
+    return (this.#anonymous ??= new Login(this.address, 0));
   }
 
   /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */

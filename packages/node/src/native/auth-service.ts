@@ -56,6 +56,11 @@ export class AuthService {
       .catch(onFailed);
   }
 
+  /** A ticket in the hello that was not accepted counts as a login that has failed (A5). */
+  passedOver(ticket: string, requester: Requester): void {
+    this.#begin({ kind: "ticket", ticket }, requester);
+  }
+
   /** Changes users or roles. `propose` must append the command to the log and report the result to `origin`. */
   change(
     request: AuthChangeRequest,

@@ -317,6 +317,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     }
     this.label = clientLabel(hello.clientName, this.login.address);
     if (login !== null) this.login = login;
+    else if (hello.ticket !== undefined) dispatcher.auth.passedOver(hello.ticket, this);
     this.#send(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.isOld = answer.version < VERSION_OF_WARNINGS;

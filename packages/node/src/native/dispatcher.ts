@@ -45,7 +45,7 @@ export class NativeDispatcher {
   readonly #options: NativeDispatcherOptions;
   readonly #reads: Reads;
   readonly #watches: NativeWatches;
-  readonly #auth: AuthService;
+  readonly auth: AuthService;
   readonly #oldRecords: OldRecords;
   readonly #members: MemberService;
   readonly #leaderLeases: LeaderLeaseService;
@@ -54,7 +54,7 @@ export class NativeDispatcher {
     this.#options = options;
     this.#reads = new Reads(options);
     this.#watches = new NativeWatches(options);
-    this.#auth = new AuthService(options);
+    this.auth = new AuthService(options);
     this.#oldRecords = new OldRecords(options.serving);
     this.#members = new MemberService(options);
     this.#leaderLeases = new LeaderLeaseService(options);
@@ -94,21 +94,21 @@ export class NativeDispatcher {
       case Op.memberList:
       case Op.memberChange:
       case Op.leaderTransfer:
-        this.#auth.guard(request, requester, () => this.#members.serve(request, requester));
+        this.auth.guard(request, requester, () => this.#members.serve(request, requester));
         return;
       case Op.leaderLeasesShow:
       case Op.leaderLeasesSet:
-        this.#auth.guard(request, requester, () => this.#leaderLeases.serve(request, requester));
+        this.auth.guard(request, requester, () => this.#leaderLeases.serve(request, requester));
         return;
       case Op.watch:
       case Op.watchCancel:
         this.#watches.serve(request, requester);
         return;
       case Op.login:
-        this.#auth.login(request, requester);
+        this.auth.login(request, requester);
         return;
       case Op.authChange:
-        this.#auth.change(request, requester, (command, origin) =>
+        this.auth.change(request, requester, (command, origin) =>
           this.#propose(request, command, session, requester, origin),
         );
         return;

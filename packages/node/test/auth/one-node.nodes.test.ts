@@ -105,6 +105,11 @@ describe("users in the life of a cluster", () => {
         ownLater: ["LOGIN_FAILED", "ok"],
         right: ["ok", "ok"],
       });
+      const greeting = await RawClient.open(nodes.endpoint("n1"), clientTls("client"));
+      await greeting.hello(null, { ticket: altered });
+      expect(outcome(await greeting.one(REQUESTS.range)), "a ticket in the hello").to.equal(
+        "UNAUTHENTICATED",
+      );
     });
   });
 

@@ -55,10 +55,13 @@ export class RawClient {
     return client;
   }
 
-  async hello(clusterId: string | null): Promise<ReturnType<typeof decodeHelloAnswer>> {
+  async hello(
+    clusterId: string | null,
+    more: { ticket?: string } = {},
+  ): Promise<ReturnType<typeof decodeHelloAnswer>> {
     const versionMin = PROTOCOL_VERSION_MIN;
     const versionMax = PROTOCOL_VERSION_MAX;
-    this.socket.send(encodeHello({ versionMin, versionMax, clusterId, clientName: "test" }));
+    this.socket.send(encodeHello({ versionMin, versionMax, clusterId, clientName: "test", ...more }));
     return decodeHelloAnswer(await this.next());
   }
 
