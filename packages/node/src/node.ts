@@ -188,6 +188,7 @@ export class Node implements RunningNode {
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),
       quietMsOf: (server) => this.#formation.quietMsOf(server),
+      onRequest: () => this.#ticker?.hurry(),
       hintOf: (server, term) => this.#formation.hintOf(server, term),
       places: this.#formation,
       onConfiguration: (configuration, index, isCommitted) =>

@@ -22,6 +22,8 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly logFormat: number;
   /** Returns the newest log format that a reachable member supports, or null if that is unknown. */
   readonly logFormatOf: (server: ServerId) => number | null;
+  /** Is called for each write and linearizable read, whose timeouts need ticks. */
+  readonly onRequest: () => void;
   /** Returns the pause between an idle leader's heartbeats that a member accepts, or 0. */
   readonly quietMsOf: (server: ServerId) => number;
   /** Returns how far the backup lets the log be compacted, given the index that the group wants (B4). */

@@ -169,17 +169,16 @@ export class Group {
   }
 
   propose(proposal: LogProposal): void {
-    if (this.#stopped) {
-      proposal.refused(STOPPING);
-      return;
-    }
-    this.#parts.arriving.add(proposal);
+    if (this.#stopped) proposal.refused(STOPPING);
+    else this.#parts.arriving.add(proposal);
+    this.#host.onRequest();
     this.#schedule();
   }
 
   read(request: ReadRequest): void {
     if (this.#stopped) request.refused();
     else this.#parts.reads.add(request);
+    this.#host.onRequest();
     this.#schedule();
   }
 

@@ -53,6 +53,7 @@ export class Ticker {
   readonly #clock: TickClock;
   #timer: Timer | null = null;
   #planned = 1;
+  #timerTicks = 1;
   #stopped = false;
 
   constructor(options: TickerOptions) {
@@ -80,6 +81,12 @@ export class Ticker {
     this.#sleep(1);
   }
 
+  /** Shortens a long sleep to the usual one because a client's request has come. No tick is dropped (R34). */
+  hurry(): void {
+    const { heardTicks } = this.#options;
+    if (this.#timerTicks > heardTicks + 1) this.#arm(heardTicks);
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#sleep(1);
@@ -93,9 +100,14 @@ export class Ticker {
   };
 
   #sleep(ticks: number): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
     this.#planned = this.#stopped ? 1 : Math.max(1, Math.min(ticks, this.#clock.ticksMax));
-    const delayMs = Math.max(1, Math.ceil(this.#clock.dueMs(this.#planned) - performance.now()));
+    this.#arm(this.#planned);
+  }
+
+  #arm(ticks: number): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timerTicks = ticks;
+    const delayMs = Math.max(1, Math.ceil(this.#clock.dueMs(ticks) - performance.now()));
     this.#timer = this.#stopped ? null : setTimeout(this.#run, delayMs);
   }
 }

@@ -105,6 +105,22 @@ describe("an idle cluster (R34)", () => {
       expect(lane?.destroyed).to.equal(true);
     }));
 
+  it("asks the other follower as soon as a busy one, if the follower that confirms its reads is silent", () =>
+    simulate({}, async (cluster) => {
+      const { world } = cluster;
+      const client = await cluster.connect();
+      for (let round = 0; round < 12; round += 1) {
+        await client.get("key");
+        const { name } = await idleLeader(cluster);
+        await pause(world.random.below(140));
+        const mend = cluster.cut(cluster.others(name)[round % 2] ?? "", name);
+        const askedMs = world.nowMs;
+        await client.get("key");
+        expect(world.nowMs - askedMs).to.be.below(90);
+        mend();
+      }
+    }));
+
   it("ends a lease as punctually as a busy one", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
