@@ -11,7 +11,7 @@ import { ifAbsent } from "./key-changes.js";
 import { quoted } from "./naming.js";
 
 /** All names in this file are Latin-1, so that any bytes survive. */
-const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|claimed|dead|delay|due|job|payload)\/(.+)$/s;
+const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|claimed|cron|dead|delay|due|job|payload)\/(.+)$/s;
 const CLAIM = /^[0-9a-f]{16}\/\d+$/;
 
 interface Job {
@@ -53,6 +53,11 @@ export class JobImport {
     const [, root = "", kind, rest = ""] = QUEUE_KEY.exec(key) ?? [];
     if ((kind === "claim" || kind === "claimed") && CLAIM.test(rest)) {
       this.#claims.push({ entry, root });
+      return true;
+    }
+    // A schedule that the cluster has may have run since the export, and would run that time again (C19).
+    if (kind === "cron") {
+      await this.#batches.add(ifAbsent([entry.key], [entry]));
       return true;
     }
     // These keys are derived from the entries, so that no id is taken without its job.

@@ -62,6 +62,17 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     expect([await now.remove("both"), await now.retry("dead")]).to.deep.equal([true, true]);
   });
 
+  it("C19: adds a schedule, but does not set back one that the cluster has", async () => {
+    const client = await connected();
+    const [old, now] = [client.namespace("g/").queue("mail"), client.namespace("h/").queue("mail")];
+    for (const name of ["both", "only"]) await old.schedule(name, { cron: "@daily" });
+    await now.schedule("both", { cron: "@yearly" });
+    await must("import", await moved("g/", "h/"));
+    const crons = [];
+    for await (const { cron } of now.schedules()) crons.push(cron);
+    expect(crons).to.deep.equal(["@yearly", "@daily"]);
+  });
+
   it("writes a consumer's position before its stream, and shows an HTTP stream only after its records", async () => {
     const client = await connected();
     const id = "0123456789abcdef".repeat(2);
