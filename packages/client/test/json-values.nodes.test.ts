@@ -151,6 +151,8 @@ describe("JSON values", () => {
       [[]],
       [[]],
     ]);
+    await users.put("", { name: "" });
+    expect((await pages({ prefix: "", limit: 1 })).slice(0, 2)).to.deep.equal([[""], ["a"]]);
     for (const bad of [
       { limit: 0 },
       { limit: "2" },
