@@ -56,7 +56,7 @@ async function compileAndTest(shell, names, client) {
 /** The project must have `raftkv` installed. */
 export function tryTypes(shell) {
   // The order service needs Express and other libraries, which the project does not have.
-  const filter = (path) => !path.endsWith("order-service.ts");
+  const filter = (path) => !/(order-service|tracing)\.ts$/.test(path);
   cpSync(join("examples", "src"), join(shell.cwd, "src"), { recursive: true, filter });
   return compileAndTest(
     shell,

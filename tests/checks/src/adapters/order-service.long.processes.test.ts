@@ -8,7 +8,7 @@ import { expect } from "chai";
 const PROGRAM = fileURLToPath(new URL("../../../../examples/dist/order-service.js", import.meta.url));
 
 async function startCopy(endpoints: readonly string[]) {
-  const env = { ...process.env, PORT: "0", REPORT_AT: "* * * * * *" };
+  const env = { ...process.env, PORT: "0", TRACES: "1", FORCE_COLOR: "0", REPORT_AT: "* * * * * *" };
   const child = spawn(process.execPath, [PROGRAM, endpoints.join()], {
     env,
     stdio: ["ignore", "pipe", "inherit"],
@@ -52,8 +52,25 @@ describe("the example order-service", () => {
     await until("a copy reports the order", () => /report: 1 shipped/.test(a.output() + b.output()));
     expect(JSON.parse((await b.ask("GET", "/orders/1", cookie)).text)).to.deep.equal({
       ...teapot,
+      express: false,
       status: "shipped",
+      shipping: { state: "done", result: { parcel: "parcel-alice/1" } },
     });
+    expect(JSON.parse((await a.ask("GET", "/items/teapot/orders", cookie)).text)).to.deep.equal({
+      entries: [["teapot/alice/1", "shipped"]],
+      next: null,
+    });
+    expect((await a.ask("GET", "/metrics")).text).to.match(
+      /^raftkv_queue_jobs\{queue="shipping",.*"done"\} 1$/m,
+    );
+    const names = await until("the job's span is printed", () => {
+      const spans = [...(a.output() + b.output()).matchAll(/^ {2}traceId: '(\w+)'[^]*?^ {2}name: '(.*)'/gm)];
+      const traceId = spans.find(([, , name]) => name === "process shipping")?.[1];
+      return traceId === undefined
+        ? null
+        : spans.filter(([, id]) => id === traceId).map(([, , name]) => name);
+    });
+    expect(names, "the trace of the order").to.include.members(["PUT", "raftkv txn", "process shipping"]);
 
     await client.put("shop/flags/closed", "true");
     await until(
