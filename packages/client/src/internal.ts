@@ -1,11 +1,16 @@
 // What raftkv's other packages need from the client. Nothing here is promised to programs.
 export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { parsePosition, resumeOf } from "./consumer/position.js";
-export { Claims } from "./queue/claims.js";
-export { pauseIgnored, promotion, removal, revival } from "./queue/changes.js";
+export { KeyValue } from "./model/key-value.js";
+export { del, put } from "./model/operations.js";
+export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
+export { pageOf, pauseIgnored, promotion, removal, revival } from "./queue/changes.js";
 export type { QueueReader } from "./queue/context.js";
-export { countedRanges, readStatus, sumCounts } from "./queue/inspect.js";
-export { JOB_STATES, readJob, readJobs } from "./queue/job-info.js";
+export { countedRanges, readStatus } from "./queue/inspect.js";
+export { PRIORITIES } from "./queue/extras.js";
+export type { Priority } from "./queue/extras.js";
+export { JOB_STATES, parsed, readJob, readJobs } from "./queue/job-info.js";
+export type { JobInfo, JobState } from "./queue/job-info.js";
 export { isNameInLine } from "./queue/lines.js";
 export { listSchedules } from "./queue/schedules.js";
 export { queueOfTimeStream } from "./queue/time-streams.js";

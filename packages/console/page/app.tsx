@@ -11,7 +11,7 @@ import { hrefOf, useRoute } from "./parts/route.js";
 import { SessionContext } from "./parts/session.js";
 import type { Session } from "./parts/session.js";
 import { Text } from "./parts/text.js";
-import { Queues } from "./queues.js";
+import { Queues } from "./queues/queues.js";
 import { Streams } from "./streams/streams.js";
 
 const VIEWS = [

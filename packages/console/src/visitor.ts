@@ -10,6 +10,7 @@ import { Refusal } from "./replies.js";
 const TICKET_HEADER = "raftkv-ticket";
 /** A person is waiting, so a read gives up sooner than a program's would. */
 const READ_DEADLINE_MS = 5_000;
+const CALL_ERRORS = [Refusal, RangeError, TypeError];
 
 /** The data that a read sees, with its user's permissions in that same state (A2). */
 export interface View extends ServiceData {
@@ -74,21 +75,28 @@ export class Visitor {
   /** Runs a linearizable read. If `needs` is only a login, `run` must leave out whatever the user may not read. */
   read<Result>(needs: Read<Result>["needs"], run: (view: View) => Result | Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
-      this.connection.query<Result>({
+      this.connection.query<{ result: Result } | { error: Error }>({
         needs,
         linearizable: true,
         isLarge: true,
         deadlineMs: READ_DEADLINE_MS,
-        run: ({ machine, store }) => {
+        run: async ({ machine, store }) => {
           const viewer = {
             user: this.login.numberIn(machine.users),
             originMs: Date.now() - machine.logTimeMs,
           };
           const rights = machine.users.rightsOf(viewer.user) as Rights;
-          return run({ machine, store, rights, viewer, isWanted: () => this.isWaiting });
+          try {
+            return { result: await run({ machine, store, rights, viewer, isWanted: () => this.isWaiting }) };
+          } catch (error) {
+            // The read path knows the store's errors, and stops the node for any other. A page must not cause that.
+            if (!CALL_ERRORS.some((kind) => error instanceof kind)) throw error;
+            return { error: error as Error };
+          }
         },
-        send(result) {
-          resolve(result);
+        send(outcome) {
+          if ("error" in outcome) reject(outcome.error);
+          else resolve(outcome.result);
           return 0;
         },
         refused: (refusal) => reject(Refusal.of(refusal)),

@@ -211,6 +211,7 @@ describe("the console's calls for keys", () => {
       .to.contain("team/events")
       .and.contain("team/lock")
       .and.not.match(/secret|hidden-role|"root"/);
+    const queue = { namespace: "", name: "secret" };
     const refused = [
       call("get", { key: "secret/a", revision: 0, known: 0 }),
       call("versions", { key: "secret/a", revision: 5 }),
@@ -220,9 +221,16 @@ describe("the console's calls for keys", () => {
       call("records", { name: "secret/events", before: 0, known: "" }),
       call("record", { name: "secret/events", seq: 0 }),
       call("lag", { name: "team/events", key: "secret/a" }),
-      call("queueCounts", { namespace: "", name: "secret" }),
-      call("deadJobs", { namespace: "", name: "secret", from: "" }),
-      call("retryJob", { namespace: "", name: "secret", id: "1" }),
+      call("queueStatus", queue),
+      call("queueSchedules", queue),
+      call("jobs", { ...queue, state: "waiting", after: "" }),
+      call("job", { ...queue, id: "1" }),
+      call("changeJob", { ...queue, action: "remove", revision: 99, id: "1" }),
+      call("changeJobs", { ...queue, action: "remove", revision: 99, state: "waiting", nowMs: 0, after: "" }),
+      call("addJob", { ...queue, data: "1", priority: "low", delayMs: 0 }),
+      call("setPause", { ...queue, isPaused: 1 }),
+      call("setPause", { ...queue, namespace: "public/", isPaused: 1 }),
+      call("unschedule", { ...queue, schedule: "a" }),
       call("transferLeadership", { name: "n1" }),
       call("promote", { name: "n1" }),
     ];

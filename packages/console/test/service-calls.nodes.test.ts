@@ -102,32 +102,88 @@ describe("the console's calls for streams, queues and locks", () => {
       queues: ["mail", "mail2"].map((name) => ({ namespace: "shop/", name })),
       next: null,
     });
-    const counts = Object.entries(await call("queueCounts", { namespace: "shop/", name: "mail" })).map(
-      ([state, { count }]) => [state, count],
-    );
-    expect(Object.fromEntries(counts))
-      .to.deep.equal({ waiting: 3, active: 1, delayed: 1, dead: 2 })
-      .and.deep.equal(await mail.counts());
+    const queue = { namespace: "shop/", name: "mail" };
+    expect(await call("queueStatus", queue))
+      .to.deep.include({ waiting: 3, active: 1, delayed: 1, dead: 2, cut: [] })
+      .and.include(await mail.counts());
     expect((await call("locks", { from: 0 })).locks, "a worker is not a lock").to.deep.equal([]);
-    const { jobs } = await call("deadJobs", { namespace: "shop/", name: "mail", from: "" });
-    expect(jobs.map((job) => [job.id, job.error, job.failed, job.bytes])).to.deep.equal([
+    const { jobs, revision } = await call("jobs", { ...queue, state: "dead", after: "" });
+    expect(jobs.map((job) => [job.id, job.error, job.failures, job.data?.of])).to.deep.equal([
       [id, "no route", 1, 7],
       ["large", "no route", 1, 5_002],
     ]);
-    for (const job of jobs) await call("retryJob", { namespace: "shop/", name: "mail", id: job.id });
-    expect(await codeOf(call("retryJob", { namespace: "shop/", name: "mail", id }))).to.equal(
-      "JOB_NOT_FOUND",
-    );
+    expect((await call("job", { ...queue, id: "large" })).job.data?.bytes).to.equal(`"${large}"`);
+    const retry = { ...queue, action: "retry", revision };
+    for (const job of jobs) await call("changeJob", { ...retry, id: job.id });
+    expect(await codeOf(call("changeJob", { ...retry, id }))).to.equal("JOB_NOT_FOUND");
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
     await until("both jobs are done", () => done.length === 2);
     expect(done).to.have.members(["small", large]);
   });
 
+  it("pages through the jobs of all priorities, and changes all that the user has seen but no later one", async () => {
+    const cluster = await startConsole();
+    const [client, call] = [await cluster.connect(), await visit(cluster)];
+    const [mail, queue] = [client.queue("mail"), { namespace: "", name: "mail" }];
+    const priorities = ["high", "normal", "low"] as const;
+    const ids = Array.from({ length: 210 }, (_, at) => `ü${at}`);
+    await Promise.all(
+      ids.map((id, at) => mail.add(at, { id, delayMs: 3_600_000, priority: priorities[at % 3] })),
+    );
+    const listed = async (state: string, after: string | null = ""): Promise<string[]> => {
+      if (after === null) return [];
+      const { jobs, next } = await call("jobs", { ...queue, state, after });
+      return [...jobs.map(({ priority }) => priority), ...(await listed(state, next))];
+    };
+    const inOrder = priorities.flatMap((priority) => Array.from({ length: 70 }, () => priority));
+    expect(await listed("delayed")).to.deep.equal(inOrder);
+    const changeAll = async (action: string, state: string): Promise<number> => {
+      const { nowMs, revision } = await call("jobs", { ...queue, state, after: "" });
+      await call("addJob", {
+        ...queue,
+        data: '"late"',
+        priority: "high",
+        delayMs: state === "delayed" ? 3_600_000 : 0,
+      });
+      let changed = 0;
+      for (let after: string | null = ""; after !== null;) {
+        const page: { changed: number; next: string | null } = await call("changeJobs", {
+          ...queue,
+          action,
+          state,
+          nowMs,
+          revision,
+          after,
+        });
+        [changed, after] = [changed + page.changed, page.next];
+      }
+      return changed;
+    };
+    expect(await changeAll("promote", "delayed")).to.equal(210);
+    expect(await listed("waiting")).to.deep.equal(inOrder);
+    expect(await changeAll("remove", "waiting")).to.equal(210);
+    expect(await mail.counts()).to.deep.equal({ waiting: 1, delayed: 1, active: 0, dead: 0 });
+    expect(await codeOf(call("addJob", { ...queue, data: "late", priority: "low", delayMs: 0 }))).to.equal(
+      "INVALID_VALUE",
+    );
+    expect(await codeOf(call("job", { ...queue, id: "none" }))).to.equal("JOB_NOT_FOUND");
+    expect(await codeOf(call("jobs", { ...queue, state: "failed", after: "" }))).to.equal("INVALID_ARGUMENT");
+    const deep = "[".repeat(50_000) + "]".repeat(50_000);
+    await client.put("queues/mail/v1/dead/deep", `["deep",1,1,0,"no",0]\n${deep}`);
+    expect(await codeOf(call("jobs", { ...queue, state: "dead", after: "" })), "the node lives").to.equal(
+      "INTERNAL",
+    );
+    const done: unknown[] = [];
+    mail.work(({ data }) => done.push(data));
+    await until("the added job has run", () => done.includes("late"));
+  });
+
   it("promotes a learner, and leaves a damaged job as it is", async () => {
     const cluster = await startConsole({ settings: PATIENT });
     const [client, call] = [await cluster.connect(), await visit(cluster)];
-    await client.put("queues/q/v1/dead/1", "not a job");
-    expect(await codeOf(call("retryJob", { namespace: "", name: "q", id: "1" }))).to.equal("INVALID_VALUE");
+    const { revision } = await client.put("queues/q/v1/dead/1", "not a job");
+    const retry = { namespace: "", name: "q", id: "1", action: "retry", revision };
+    expect(await codeOf(call("changeJob", retry))).to.equal("INVALID_VALUE");
     const { listenPeer } = await cluster.prepareToJoin("n2");
     await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, learner: true });
     await cluster.start("n2");

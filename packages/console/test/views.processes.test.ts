@@ -210,6 +210,39 @@ describeInBrowser("the console's views", () => {
     await until("the job has run again", () => runs === 2);
   });
 
+  it("pauses a queue, retries all its dead jobs, finds and removes one, and ends a schedule", async () => {
+    const cluster = await startConsole();
+    const queue = (await cluster.connect()).queue("mail");
+    await Promise.all(Array.from({ length: 77 }, (_, at) => queue.add(at, { id: `job-${at}`, attempts: 1 })));
+    await queue.schedule("digest", { cron: "@yearly" });
+    queue.work(() => Promise.reject(new Error("no luck")), { concurrency: 16, onError() {} });
+    await until("the jobs are dead", async () => (await queue.counts()).dead === 77);
+    const page = await openPage(urlOf(cluster, "#/queues?name=mail"), {
+      viewport: { width: 360, height: 700 },
+    });
+    await press(page, "Pause");
+    await see(page, "The queue is paused");
+    await expectAccessible(page);
+    expect(await page.evaluate("document.documentElement.scrollWidth")).to.be.at.most(360);
+    await press(page, "Retry all…");
+    await press(page, "Retry all");
+    await see(page, "No job has used up its attempts");
+    await page.getByLabel("A job's id").fill("job-7");
+    await page.keyboard.press("Enter");
+    await press(page, "Edit as a new job…");
+    await page.getByLabel("Data, as JSON").fill('{"to":"bö"}');
+    await expectAccessible(page);
+    await press(page, "Add");
+    await see(page, '"to": "bö"');
+    await press(page, "Remove…");
+    await press(page, "Remove it");
+    await see(page, "The queue has no such job");
+    await press(page, "End…");
+    await press(page, "End it");
+    await page.getByRole("heading", { name: "Schedules" }).waitFor({ state: "detached" });
+    expect(await queue.status()).to.include({ waiting: 77, dead: 0, paused: true });
+  });
+
   it("keeps a question open until its change has an outcome", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();

@@ -1,203 +1,8 @@
-import type { Client, DeadJob, Queue, QueueCounts } from "@raftkv/client";
 import type { Argv } from "yargs";
-import { withClient } from "../connect/cluster-request.js";
-import type { ClusterOptions } from "../connect/cluster-request.js";
-import { dataInput } from "../connect/login.js";
-import type { Chosen, Context } from "../base/context.js";
-import { CliError, usageError } from "../base/errors.js";
-import { EXIT } from "../base/exit-codes.js";
-import type { ExitCode } from "../base/exit-codes.js";
-import { shownBytes } from "../input/byte-text.js";
-import { parseLongDuration } from "../input/duration.js";
-import { counted, wholeNumber } from "../input/numbers.js";
-import { readText } from "../input/standard-input.js";
-import { say, sayJson, sayTable } from "../output/output.js";
+import type { Chosen } from "../base/context.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
-import { namespaceHint } from "./queue/namespace-hint.js";
-import { nonEmptyText } from "./stream/options.js";
-
-interface QueuesArguments extends ClusterOptions {
-  readonly namespace: string | undefined;
-}
-
-interface QueueArguments extends QueuesArguments {
-  readonly name: string;
-}
-
-type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
-
-type Hint = (name: string | null) => Promise<string | null>;
-
-const STATES = ["waiting", "delayed", "active", "dead"] as const;
-const SHOWN_CHARACTERS = 100;
-
-function inNamespace<T>(
-  context: Context,
-  argv: QueuesArguments,
-  body: (client: Client, hint: Hint) => Promise<T>,
-): Promise<T> {
-  const prefix = argv.namespace === undefined ? "" : nonEmptyText("--namespace", argv.namespace);
-  return withClient(context, argv, (client) =>
-    body(prefix === "" ? client : client.namespace(prefix), (name) => namespaceHint(client, prefix, name)),
-  );
-}
-
-function sayHint(context: Context, hint: string | null): void {
-  if (hint !== null) context.err.write(`hint: ${hint}\n`);
-}
-
-/** Adds the hint to an error's message, because a script may read all of standard error as one JSON object. */
-function hinted(message: string, hint: string | null): string {
-  return hint === null ? message : `${message}; ${hint}`;
-}
-
-function withQueue<T>(
-  context: Context,
-  argv: QueueArguments,
-  body: (queue: Queue, hint: () => Promise<string | null>, client: Client) => Promise<T>,
-): Promise<T> {
-  const name = nonEmptyText("NAME", argv.name);
-  return inNamespace(context, argv, (client, hint) => body(client.queue(name), () => hint(name), client));
-}
-
-/** Shortens a text to one cell of a table. `--json` prints it whole. */
-function cellOf(text: string): string {
-  const short = text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
-  return shownBytes(Buffer.from(short.replaceAll(/\s+/g, " ")), "raw");
-}
-
-function sayCounts(context: Context, queues: readonly (QueueCounts & { name: string })[]): Promise<void> {
-  const rows = queues.map((queue) => [queue.name, ...STATES.map((state) => queue[state])]);
-  return sayTable(context, ["name", ...STATES], rows);
-}
-
-async function list(context: Context, argv: QueuesArguments): Promise<ExitCode> {
-  const queues: (QueueCounts & { name: string })[] = [];
-  await inNamespace(context, argv, async (client, hint) => {
-    for await (const name of client.queues()) queues.push({ name, ...(await client.queue(name).counts()) });
-    if (argv.namespace === undefined || queues.length === 0) sayHint(context, await hint(null));
-  });
-  if (argv.json) sayJson(context, queues);
-  else await sayCounts(context, queues);
-  return EXIT.done;
-}
-
-async function show(context: Context, argv: QueueArguments & Texts<"limit">): Promise<ExitCode> {
-  const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
-  const deadJobs: DeadJob[] = [];
-  const counts = await withQueue(context, argv, async (queue, hint) => {
-    for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
-    const found = await queue.counts();
-    if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
-      sayHint(context, await hint());
-    return { name: queue.name, ...found };
-  });
-  if (argv.json) {
-    sayJson(context, { ...counts, deadJobs });
-    return EXIT.done;
-  }
-  await sayCounts(context, [counts]);
-  if (deadJobs.length === 0) return EXIT.done;
-  const rows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
-    const shownData = data === undefined ? null : cellOf(JSON.stringify(data));
-    return [cellOf(id), attempts, new Date(diedAtMs).toJSON(), shownData, cellOf(error)];
-  });
-  say(context, "");
-  await sayTable(context, ["id", "attempts", "died", "data", "error"], rows);
-  return EXIT.done;
-}
-
-async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
-  const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
-  const text = given === "-" ? await readText(dataInput(argv, context)) : given;
-  try {
-    return JSON.parse(text.replace(/^\uFEFF/, ""), (_, value: unknown) => {
-      if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
-      throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
-    });
-  } catch (error) {
-    if (error instanceof CliError) throw error;
-    throw usageError(`DATA must be JSON, such as '{"to":"ann"}' or '"a text"'`);
-  }
-}
-
-async function add(
-  context: Context,
-  argv: QueueArguments & Texts<"data" | "id" | "delay" | "attempts" | "backoff">,
-): Promise<ExitCode> {
-  const options = {
-    id: argv.id === undefined ? undefined : nonEmptyText("--id", argv.id),
-    delayMs: argv.delay === undefined ? undefined : parseLongDuration("--delay", argv.delay),
-    attempts: argv.attempts === undefined ? undefined : wholeNumber("--attempts", argv.attempts, 1),
-    backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
-  };
-  const data = await dataOf(context, argv);
-  const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
-    // Only the first job of a queue pays for the search. A user who may not read the stream gets no hint.
-    const time = client.stream(`queues/${queue.name}/v1/time`);
-    const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
-    const result = await queue.add(data, options);
-    if (result.added) sayHint(context, elsewhere);
-    return result;
-  });
-  if (!added)
-    throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
-  if (argv.json) sayJson(context, { id });
-  else say(context, id);
-  return EXIT.done;
-}
-
-async function retry(
-  context: Context,
-  argv: QueueArguments & Texts<"id"> & { all: boolean },
-): Promise<ExitCode> {
-  if (argv.all === (argv.id !== undefined)) throw usageError("give one of ID and --all");
-  const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
-  let retried = 0;
-  const elsewhere = await withQueue(context, argv, async (queue, hint) => {
-    for await (const job of id === null ? queue.dead() : [{ id }]) {
-      // A damaged job must not keep the others from being retried.
-      if ("data" in job && job.data === undefined)
-        context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
-      else if (await queue.retry(job.id)) retried += 1;
-    }
-    return retried === 0 ? hint() : null;
-  });
-  if (id !== null && retried === 0)
-    throw new CliError(
-      "JOB_NOT_FOUND",
-      EXIT.negative,
-      hinted(`the queue has no dead job ${JSON.stringify(id)}`, elsewhere),
-    );
-  sayHint(context, elsewhere);
-  if (argv.json) sayJson(context, { retried });
-  else say(context, `${counted(retried, "job")} retried`);
-  return EXIT.done;
-}
-
-async function purge(
-  context: Context,
-  argv: QueueArguments & { all: boolean; yes: boolean },
-): Promise<ExitCode> {
-  const removed = await withQueue(context, argv, async (queue, hint) => {
-    if (argv.yes) {
-      const count = await queue.purge(argv.all ? "all" : "dead");
-      if (count === 0) sayHint(context, await hint());
-      return count;
-    }
-    const counts = await queue.counts();
-    const states = argv.all ? STATES : (["dead"] as const);
-    const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
-    throw new CliError(
-      "NOT_CONFIRMED",
-      EXIT.usage,
-      hinted(`nothing was changed: add --yes to remove the jobs (${jobs})`, await hint()),
-    );
-  });
-  if (argv.json) sayJson(context, { removed });
-  else say(context, `${counted(removed, "job")} removed`);
-  return EXIT.done;
-}
+import { add, pause, promote, purge, remove, resume, retry, unschedule } from "./queue/change.js";
+import { JOB_STATES, get, jobs, list, show, status } from "./queue/look.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   const common = <T>(command: Argv<T>) =>
@@ -207,6 +12,12 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     );
   const named = (command: Argv) =>
     common(command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }));
+  const withId = (command: Argv) =>
+    named(command).positional("id", {
+      type: "string",
+      demandOption: true,
+      describe: "the id that `queue jobs` prints",
+    });
   return parser
     .usage("$0 queue <command>\n\nA queue holds jobs for the workers that programs start with queue.work().")
     .command(
@@ -214,6 +25,28 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "list the queues, with the number of jobs in each state",
       (command) => common(command).example("$0 queue list", "one row per queue"),
       chosen.runs(list),
+    )
+    .command(
+      "status <name>",
+      "show a queue's counts, workers, pause and schedules",
+      (command) => named(command).example("$0 queue status mail", "with the age of the oldest waiting job"),
+      chosen.runs(status),
+    )
+    .command(
+      "jobs <name>",
+      "list the jobs in each state",
+      (command) =>
+        named(command)
+          .option("state", { ...textOption("list only the jobs in this state"), choices: JOB_STATES })
+          .option("limit", textOption("the maximum number of jobs in each state", "20"))
+          .example("$0 queue jobs mail --state active", "which worker runs each job, and since when"),
+      chosen.runs(jobs),
+    )
+    .command(
+      "get <name> <id>",
+      "show one job, with its data, progress, result and error",
+      (command) => withId(command).example("$0 queue get mail welcome-ann", "why this job has failed"),
+      chosen.runs(get),
     )
     .command(
       "show <name>",
@@ -237,6 +70,11 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("delay", textOption("the time before the job may begin: 30s, 2h, 7d", "none"))
           .option("attempts", textOption("the number of attempts before the job is dead", "5"))
           .option("backoff", textOption("the pause after the first failure, which then doubles", "1s"))
+          .option("priority", {
+            ...textOption("a job begins only while none of a higher one waits", "normal"),
+            choices: ["high", "normal", "low"] as const,
+          })
+          .option("keep", textOption("the time for which the finished job and its result are kept", "none"))
           .example(`$0 queue add mail '{"to":"ann"}' --delay 10m`, "a job that is due in ten minutes"),
       chosen.runs(add),
     )
@@ -251,14 +89,53 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(retry),
     )
     .command(
+      "promote <name> <id>",
+      "end a job's delay or backoff",
+      (command) => withId(command).example("$0 queue promote mail welcome-ann", "run it now"),
+      chosen.runs(promote),
+    )
+    .command(
+      "remove <name> <id>",
+      "remove a job in any state",
+      (command) =>
+        withId(command).example("$0 queue remove mail welcome-ann", "a running handler is told to stop"),
+      chosen.runs(remove),
+    )
+    .command(
+      "pause <name>",
+      "keep the workers from beginning jobs",
+      (command) => named(command).example("$0 queue pause mail", "running jobs go on"),
+      chosen.runs(pause),
+    )
+    .command(
+      "resume <name>",
+      "end a pause",
+      (command) => named(command).example("$0 queue resume mail", "the workers go on"),
+      chosen.runs(resume),
+    )
+    .command(
+      "unschedule <name> <schedule>",
+      "end a schedule that a program has declared",
+      (command) =>
+        named(command)
+          .positional("schedule", {
+            type: "string",
+            demandOption: true,
+            describe: "the name that `queue status` prints",
+          })
+          .example("$0 queue unschedule mail digest", "the jobs that it has added stay"),
+      chosen.runs(unschedule),
+    )
+    .command(
       "purge <name>",
       "remove the dead jobs, or all jobs",
       (command) =>
         named(command)
-          .option("all", flagOption("remove waiting, delayed and active jobs too"))
+          .option("all", flagOption("remove the jobs in every state"))
+          .option("done", flagOption("remove the finished jobs that are kept, and no others"))
           .option("yes", flagOption("remove the jobs; without this, only count them"))
           .example("$0 queue purge mail --yes", "remove the dead jobs"),
       chosen.runs(purge),
     )
-    .demandCommand(1, "queue needs a command: list, show, add, retry or purge");
+    .demandCommand(1, "queue needs a command, such as list, status, jobs, add, retry or pause");
 }

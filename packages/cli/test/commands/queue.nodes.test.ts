@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { connect } from "@raftkv/client";
 import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { expect } from "chai";
@@ -56,6 +57,72 @@ describe("raftkv queue", () => {
     expect((await run("queue retry sms 7".split(" "))).err).to.contain('--namespace "eu/shop:"');
     expect((await run("queue show sms --namespace eu/shop:".split(" "))).err).to.equal("");
     expect((await run("queue add sms 1".split(" "))).err).to.contain('--namespace "eu/shop:"');
+  });
+
+  it("lists, shows, promotes and removes the jobs of every state", async () => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    const queue = client.queue("scan");
+    for (const rest of [
+      "done --keep 1h --priority high",
+      "dead --attempts 1",
+      "active",
+      "waiting --priority low",
+    ])
+      await must(`queue add scan [1] --id ${rest}`);
+    await must("queue add scan [1] --id delayed --delay 1d");
+    queue.work(
+      async (job) => {
+        if (job.id === "dead") throw new Error("no \u001b[2Jscanner", { cause: new Error("unplugged") });
+        if (job.id === "done") return { pages: 2 };
+        job.progress(40);
+        return once(job.signal, "abort");
+      },
+      { onError: () => {} },
+    );
+    await until("a job has progress", async () => (await queue.get("active"))?.progress === 40);
+    const lines = (await must("queue jobs scan")).split("\n").slice(1, -1);
+    expect(lines.map((line) => line.split(/ +/, 2).join())).to.deep.equal(
+      ["active", "waiting", "delayed", "dead", "done"].map((state) => `${state},${state}`),
+    );
+    expect(lines[0]).to.match(new RegExp(`:${process.pid} 40$`));
+    expect(await must("queue get scan done")).to.match(/^result +\{"pages":2\}$/m);
+    expect(await must("queue get scan dead"))
+      .to.match(/unplugged\n +.*at /)
+      .and.not.contain("\u001b");
+    expect(await json("queue status scan")).to.include({ waiting: 1, active: 1, done: 1, workers: 1 });
+    for (const line of ["get scan none", "remove scan none", "promote scan waiting"])
+      expect(await refused(`queue ${line}`), line).to.equal("1 JOB_NOT_FOUND");
+    for (const line of [
+      "jobs scan --state failed",
+      "add scan 1 --priority 5",
+      "purge scan --all --done --yes",
+    ])
+      expect(await refused(`queue ${line}`), line).to.equal("2 USAGE");
+    await must("queue promote scan delayed");
+    await must("queue remove scan waiting");
+    expect(await json("queue purge scan --done --yes")).to.deep.equal({ removed: 1 });
+    expect(await queue.status()).to.include({ waiting: 1, delayed: 0, dead: 1, done: 0 });
+    await must("queue purge scan --all --yes");
+  });
+
+  it("pauses only a queue that exists, says so wherever jobs wait, and ends a schedule", async () => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    const queue = client.queue("fax");
+    await queue.schedule("digest", { cron: "0 3 * * *", timeZone: "Europe/Oslo" });
+    for (const line of ["pause fxa", "resume fxa", "status fxa", "jobs fxa", "pause fax --namespace shop/"])
+      expect(await refused(`queue ${line}`), line).to.equal("1 QUEUE_NOT_FOUND");
+    await must("queue pause fax");
+    for (const line of ["list", "show fax", "add fax 1"])
+      expect((await run(`queue ${line}`.split(" "))).err, line).to.contain('"fax" is paused');
+    expect(await must("queue status fax")).to.match(
+      / yes\n\nSCHEDULE .*\ndigest +0 3 \* \* \* +Europe\/Oslo /,
+    );
+    await must("queue resume fax");
+    await must("queue unschedule fax digest");
+    expect(await refused("queue unschedule fax digest")).to.equal("1 SCHEDULE_NOT_FOUND");
+    expect(await json("queue status fax")).to.deep.include({ paused: false, schedules: [] });
   });
 
   it("shows, retries and purges dead jobs, and purges only with --yes", async () => {

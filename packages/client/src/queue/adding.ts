@@ -6,18 +6,23 @@ import type { QueueContext } from "./context.js";
 import { NO_DATA, encodeJob, isEntryName, isInline } from "./layout.js";
 import type { StoredJob } from "./layout.js";
 import { nameAfter, nameInLine } from "./lines.js";
+import type { NamingClock } from "./lines.js";
+
+export const JOB_DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 
 export interface NewJob extends StoredJob {
   readonly delayMs: number;
 }
 
-export function fitsEntry({ limits }: QueueContext, { data, extras }: StoredJob): boolean {
+type Placing = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
+
+export function fitsEntry({ limits }: Placing, { data, extras }: StoredJob): boolean {
   if (extras === undefined) return isInline(data, limits());
   return isInline(data, { valueBytes: limits().valueBytes - Buffer.byteLength(JSON.stringify(extras)) });
 }
 
 /** Returns the job's id, and the writes that add it if that id is free. */
-export function jobWrites(context: QueueContext, job: NewJob): { id: string; writes: Operation[] } {
+export function jobWrites(context: Placing, job: NewJob): { id: string; writes: Operation[] } {
   const { clock, layout } = context;
   const { data, delayMs, extras } = job;
   const plain = nameAfter(clock, delayMs, extras);

@@ -218,6 +218,6 @@ async function commitEach({ client }: QueueContext, all: readonly Txn[], options
   return results.filter((result) => result.kind === "txn" && result.succeeded).length;
 }
 
-function pageOf({ limits }: QueueContext): number {
+export function pageOf({ limits }: Pick<QueueContext, "limits">): number {
   return Math.max(1, Math.min(PAGE, Math.floor(limits().operationsInTxn / REMOVAL_OPERATIONS)));
 }

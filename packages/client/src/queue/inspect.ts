@@ -113,7 +113,7 @@ export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
 }
 
 /** `counts` has the number of keys in each of `countedRanges`. */
-export function sumCounts(
+function sumCounts(
   [dead = 0, ...counts]: readonly number[],
   active: readonly { readonly name: string }[],
   nowMs: number,

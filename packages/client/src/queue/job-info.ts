@@ -3,11 +3,11 @@ import type { KeyValue } from "../model/key-value.js";
 import { decodeJson } from "../model/schema.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
 import { Claims, claimedAtMsOf, readVersions } from "./claims.js";
-import { pages, prefixed } from "./context.js";
+import { pages } from "./context.js";
 import type { QueueReader } from "./context.js";
 import type { Priority } from "./extras.js";
-import { decodeJob, dueMsOf, dueText, entryOf } from "./layout.js";
-import type { Entry, StoredJob } from "./layout.js";
+import { decodeJob, dueMsOf, dueText, endOf, entryOf } from "./layout.js";
+import type { Entry, Layout, StoredJob } from "./layout.js";
 import { LINES, readyAtMsOf } from "./lines.js";
 
 export const JOB_STATES = ["waiting", "delayed", "active", "dead", "done"] as const;
@@ -77,80 +77,91 @@ export async function readJob(
   const { client, layout } = reader;
   const claims = await Claims.read(reader, options);
   const then = { ...options, revision: claims.revision };
-  const name = (await client.get(layout.job + id, then))?.text() ?? id;
-  const kv = await client.get(name === "" ? layout.dead + id : layout.due + name, then);
-  if (kv !== null && name === "") return describeEnded(reader, "dead", kv, then);
+  const [pointer, dead] = await Promise.all([
+    client.get(layout.job + id, then),
+    client.get(layout.dead + id, then),
+  ]);
+  const name = pointer?.text() || id;
+  const kv = await client.get(layout.due + name, then);
   if (kv !== null && (decodeJob(kv.value).id ?? name) === id)
     return describeEntry(reader, entryOf(name, kv), { claims, nowMs }, then);
+  if (dead !== null) return describeEnded(reader, "dead", dead, then);
   const done = await client.get(layout.result + id, then);
   return done === null ? null : describeEnded(reader, "done", done, then);
+}
+
+/** A page may be empty. A listing goes on behind it with `after`. */
+export interface JobPage {
+  readonly jobs: readonly JobInfo[];
+  readonly after: string;
 }
 
 /** Each page has a revision of its own, so a job that changes its state meanwhile may be missed. */
 export async function* readJobs(
   reader: QueueReader,
-  state: JobState,
-  nowMs: number,
+  { after = "", nowMs, state }: { state: JobState; nowMs: number; after?: string },
   options: RequestOptions,
-): AsyncGenerator<JobInfo> {
-  const { client, layout } = reader;
-  if (state === "dead" || state === "done") {
-    const range = prefixed(state === "dead" ? layout.dead : layout.result);
-    for await (const { entries, revision } of pages(client, range, { ...options, limit: PAGE }))
-      yield* await Promise.all(
-        entries.map((kv) => describeEnded(reader, state, kv, { ...options, revision })),
-      );
+): AsyncGenerator<JobPage> {
+  if (state === "active") {
+    const claims = await Claims.read(reader, options);
+    const then = { ...options, revision: claims.revision };
+    const versions = claims.heldByLiveShifts().filter((version) => version > after);
+    versions.sort();
+    for (let at = 0; at < versions.length; at += PAGE) {
+      const page = versions.slice(at, at + PAGE);
+      const list = await readVersions(reader, page, then);
+      const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, then));
+      yield { jobs: await Promise.all(jobs), after: page.at(-1) ?? "" };
+    }
     return;
   }
-  const batches =
-    state === "active" ? activeEntries(reader, options) : entries(reader, state, nowMs, options);
-  for await (const { claims, list } of batches) {
-    const then = { ...options, revision: claims.revision };
-    const jobs = await Promise.all(
-      list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, then)),
-    );
-    yield* jobs.filter((job) => job.state === state);
-  }
-}
-
-async function* activeEntries(reader: QueueReader, options: RequestOptions) {
-  const claims = await Claims.read(reader, options);
-  const then = { ...options, revision: claims.revision };
-  yield { claims, list: await readVersions(reader, claims.heldByLiveShifts(), then) };
-}
-
-/** Yields the entries that may be in the given state, in the order of their lines. */
-async function* entries(
-  reader: QueueReader,
-  state: "waiting" | "delayed",
-  nowMs: number,
-  options: RequestOptions,
-) {
-  const { client, layout } = reader;
-  const { delay, due } = layout;
-  for (const { end, start } of LINES) {
-    const next = start + dueText(nowMs + 1);
-    const ranges =
-      state === "waiting"
-        ? [[due, start, next]]
-        : [
-            [delay, start, next],
-            [due, next, end],
-          ];
-    for (const [prefix = "", from, to] of ranges) {
-      const range = { start: prefix + from, end: prefix + to };
-      for await (const page of pages(client, range, { ...options, limit: PAGE })) {
-        const then = { ...options, revision: page.revision };
-        const read = async (kv: KeyValue<string>): Promise<Entry[]> => {
-          const name = kv.key.slice(prefix.length);
-          const found = prefix === due ? kv : await client.get(due + name, then);
-          return found === null ? [] : [entryOf(name, found)];
-        };
-        const list = (await Promise.all(page.entries.map(read))).flat();
-        yield { claims: await Claims.read(reader, then), list };
-      }
+  // The place of a key is the number of its range, which has one digit, and the rest after its prefix.
+  for (const [at, { from, prefix, to }] of rangesOf(reader.layout, state, nowMs).entries()) {
+    if (`${at + 1}` <= after) continue;
+    const start = `${at}` < after ? `${after.slice(1)}\0` : from;
+    const range = { start: prefix + start, end: to === null ? endOf(prefix) : prefix + to };
+    for await (const { entries, revision } of pages(reader.client, range, { ...options, limit: PAGE })) {
+      const then = { ...options, revision };
+      const jobs =
+        state === "dead" || state === "done"
+          ? await Promise.all(entries.map((kv) => describeEnded(reader, state, kv, then)))
+          : await describeEntries(reader, prefix, entries, nowMs, then);
+      const last = entries.at(-1)?.key.slice(prefix.length);
+      yield { jobs: jobs.filter((job) => job.state === state), after: `${at}${last}` };
     }
   }
+}
+
+/** Returns the keys of the jobs that may be in a state, in the order of their lines. */
+function rangesOf({ dead, delay, due, result }: Layout, state: Exclude<JobState, "active">, nowMs: number) {
+  if (state === "dead" || state === "done")
+    return [{ prefix: state === "dead" ? dead : result, from: "", to: null }];
+  return LINES.flatMap(({ end, start }) => {
+    const next = start + dueText(nowMs + 1);
+    if (state === "waiting") return [{ prefix: due, from: start, to: next }];
+    return [
+      { prefix: delay, from: start, to: next },
+      { prefix: due, from: next, to: end },
+    ];
+  });
+}
+
+/** `keys` lie under `prefix`, which is that of the entries or of their delays. */
+async function describeEntries(
+  reader: QueueReader,
+  prefix: string,
+  keys: readonly KeyValue<string>[],
+  nowMs: number,
+  then: GetOptions,
+): Promise<JobInfo[]> {
+  const { client, layout } = reader;
+  const claims = await Claims.read(reader, then);
+  const read = async (kv: KeyValue<string>): Promise<JobInfo[]> => {
+    const name = kv.key.slice(prefix.length);
+    const found = prefix === layout.due ? kv : await client.get(layout.due + name, then);
+    return found === null ? [] : [await describeEntry(reader, entryOf(name, found), { claims, nowMs }, then)];
+  };
+  return (await Promise.all(keys.map(read))).flat();
 }
 
 async function describeEntry(

@@ -12,6 +12,8 @@ export interface Line {
   readonly end: string;
 }
 
+export type NamingClock = Pick<ClusterClock, "isFresh" | "nameAfter" | "nameAt">;
+
 const PREFIXES: Readonly<Record<Priority, string>> = { high: "high/", normal: "", low: "low/" };
 /** This mark follows the name, so that a reserved job keeps its place among the plain ones. */
 const RESERVED = "+";
@@ -31,7 +33,7 @@ export function nameInLine(plain: string, extras: Extras = {}): string {
 }
 
 /** Returns a new plain name for a job that is due after `delayMs`. */
-export function nameAfter(clock: ClusterClock, delayMs: number, extras: Extras | undefined): string {
+export function nameAfter(clock: NamingClock, delayMs: number, extras: Extras | undefined): string {
   // Only the time 0 is due at once for every worker, however far its reading lags.
   return delayMs === 0 && extras?.priority === "high" ? clock.nameAt(0) : clock.nameAfter(delayMs);
 }

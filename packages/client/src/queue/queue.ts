@@ -9,7 +9,7 @@ import { requestOptionsOf } from "../recipes/waiting-line.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import { encodeJson, toSchema } from "../model/schema.js";
 import type { Schema } from "../model/schema.js";
-import { fitsEntry, jobOperation } from "./adding.js";
+import { JOB_DEFAULTS, fitsEntry, jobOperation } from "./adding.js";
 import type { NewJob } from "./adding.js";
 import {
   deleteKey,
@@ -63,7 +63,6 @@ import { declareSchedule, listSchedules } from "./schedules.js";
 import type { Schedule } from "./schedules.js";
 import { Worker, warnOfMisuse } from "./worker/worker.js";
 
-const DEFAULTS = { attempts: 5, backoffMs: 1_000 };
 const ATTEMPTS_MAX = 1_000_000;
 
 function isJobOperation(data: unknown): boolean {
@@ -167,22 +166,22 @@ export class Queue<Input = unknown, Output = Input> {
     LIST_OPTIONS.check("list", options);
     const state = toChoice("state", options?.state, JOB_STATES);
     const request = requestOptionsOf(options);
-    yield* readJobs(this.#context, state, await timeOf(this.#context, request), request);
+    const nowMs = await timeOf(this.#context, request);
+    for await (const { jobs } of readJobs(this.#context, { state, nowMs }, request)) yield* jobs;
   }
 
   /** Lists the jobs that have used up their attempts, in the order of their ids. Fails like `get`. */
   async *dead(options: RequestOptions = NO_OPTIONS): AsyncGenerator<DeadJob, void, undefined> {
     REQUEST_OPTIONS.check("dead", options);
-    for await (const job of readJobs(this.#context, "dead", 0, requestOptionsOf(options))) {
-      const { data, error, failures, id, sinceMs } = job;
-      yield {
+    const pages = readJobs(this.#context, { state: "dead", nowMs: 0 }, requestOptionsOf(options));
+    for await (const { jobs } of pages)
+      yield* jobs.map(({ data, error, failures, id, sinceMs }) => ({
         id,
         data,
         attempts: failures,
         error: error ?? "the error is not known",
         diedAtMs: sinceMs ?? 0,
-      };
-    }
+      }));
   }
 
   /** Gives a dead job all its attempts again. Returns false if no dead job has this id. Fails like `put`. */
@@ -276,8 +275,8 @@ export class Queue<Input = unknown, Output = Input> {
       id: options.id === undefined ? null : toName("job's id", options.id),
       data: Buffer.from(encodeJson(data, this.#schema)),
       delayMs: toDuration("delayMs", options.delayMs ?? 0),
-      attempts: toAmount("attempts", options.attempts ?? DEFAULTS.attempts, ATTEMPTS_MAX),
-      backoffMs: toDuration("backoffMs", options.backoffMs ?? DEFAULTS.backoffMs),
+      attempts: toAmount("attempts", options.attempts ?? JOB_DEFAULTS.attempts, ATTEMPTS_MAX),
+      backoffMs: toDuration("backoffMs", options.backoffMs ?? JOB_DEFAULTS.backoffMs),
       failed: 0,
       error: null,
       diedAtMs: null,

@@ -4,7 +4,9 @@ import { KEY_LIST_CALLS } from "./key-lists.js";
 import { LEASE_CALLS } from "./leases.js";
 import { MEMBER_CALLS } from "./members.js";
 import { PAST_CALLS } from "./past.js";
-import { QUEUE_CALLS } from "./queues.js";
+import { QUEUE_CHANGE_CALLS } from "./queues/changes.js";
+import { QUEUE_LIST_CALLS } from "./queues/lists.js";
+import { QUEUE_LOOK_CALLS } from "./queues/looks.js";
 import { SESSION_CALLS } from "./session.js";
 import { STREAM_CALLS } from "./streams.js";
 import { USAGE_CALLS } from "./usage.js";
@@ -17,7 +19,9 @@ export const CALLS = {
   ...KEY_CALLS,
   ...PAST_CALLS,
   ...STREAM_CALLS,
-  ...QUEUE_CALLS,
+  ...QUEUE_LIST_CALLS,
+  ...QUEUE_LOOK_CALLS,
+  ...QUEUE_CHANGE_CALLS,
   ...LEASE_CALLS,
   ...MEMBER_CALLS,
   ...USAGE_CALLS,

@@ -1,0 +1,89 @@
+// What the commands of a queue share.
+import type { Client, Queue } from "@raftkv/client";
+import type { Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import { withClient } from "../../connect/cluster-request.js";
+import type { ClusterOptions } from "../../connect/cluster-request.js";
+import { shownBytes } from "../../input/byte-text.js";
+import { nonEmptyText } from "../stream/options.js";
+import { namespaceHint } from "./namespace-hint.js";
+
+export interface QueuesArguments extends ClusterOptions {
+  readonly namespace: string | undefined;
+}
+
+export interface QueueArguments extends QueuesArguments {
+  readonly name: string;
+}
+
+export type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
+
+type Hint = (name: string | null) => Promise<string | null>;
+
+export const STATES = ["waiting", "delayed", "active", "dead"] as const;
+const SHOWN_CHARACTERS = 100;
+
+export function inNamespace<T>(
+  context: Context,
+  argv: QueuesArguments,
+  body: (client: Client, hint: Hint) => Promise<T>,
+): Promise<T> {
+  const prefix = argv.namespace === undefined ? "" : nonEmptyText("--namespace", argv.namespace);
+  return withClient(context, argv, (client) =>
+    body(prefix === "" ? client : client.namespace(prefix), (name) => namespaceHint(client, prefix, name)),
+  );
+}
+
+export function sayHint(context: Context, hint: string | null): void {
+  if (hint !== null) context.err.write(`hint: ${hint}\n`);
+}
+
+/** Adds the hint to an error's message, because a script may read all of standard error as one JSON object. */
+export function hinted(message: string, hint: string | null): string {
+  return hint === null ? message : `${message}; ${hint}`;
+}
+
+export function withQueue<T>(
+  context: Context,
+  argv: QueueArguments,
+  body: (queue: Queue, hint: () => Promise<string | null>, client: Client) => Promise<T>,
+): Promise<T> {
+  const name = nonEmptyText("NAME", argv.name);
+  return inNamespace(context, argv, (client, hint) => body(client.queue(name), () => hint(name), client));
+}
+
+/** Shortens a text to one cell of a table. `--json` prints it whole. */
+export function cellOf(text: string): string {
+  const short = text.length > SHOWN_CHARACTERS ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text;
+  return shownBytes(Buffer.from(short.replaceAll(/\s+/g, " ")), "raw");
+}
+
+/** Like `withQueue`, but a misspelt name is an error, since pausing or looking at such a queue would seem to work. */
+export function withExistingQueue<T>(
+  context: Context,
+  argv: QueueArguments,
+  body: (queue: Queue) => Promise<T>,
+): Promise<T> {
+  return withQueue(context, argv, async (queue, hint, client) => {
+    const root = `queues/${queue.name}/v1/`;
+    const { entries } = await client.getRange({ prefix: root }, { limit: 1, keysOnly: true });
+    if (entries.length > 0 || (await client.stream(`${root}time`).info()) !== null) return body(queue);
+    const message = hinted(`there is no queue ${JSON.stringify(queue.name)}`, await hint());
+    throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, message);
+  });
+}
+
+export function jobNotFound(what: string, id: string, hint: string | null = null): CliError {
+  return new CliError(
+    "JOB_NOT_FOUND",
+    EXIT.negative,
+    hinted(`the queue has no ${what} ${JSON.stringify(id)}`, hint),
+  );
+}
+
+/** A pause explains why jobs wait, which the counts alone do not. */
+export async function hintAtPause(context: Context, client: Client, { name }: Queue): Promise<void> {
+  if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) !== null)
+    sayHint(context, `the queue ${JSON.stringify(name)} is paused: \`raftkv queue resume\` ends that`);
+}

@@ -1,0 +1,164 @@
+// The commands that change a queue.
+import type { JobOptions } from "@raftkv/client";
+import type { Context } from "../../base/context.js";
+import { CliError, usageError } from "../../base/errors.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { dataInput } from "../../connect/login.js";
+import { parseLongDuration } from "../../input/duration.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { readText } from "../../input/standard-input.js";
+import { say, sayJson } from "../../output/output.js";
+import { nonEmptyText } from "../stream/options.js";
+import {
+  STATES,
+  cellOf,
+  hintAtPause,
+  hinted,
+  jobNotFound,
+  sayHint,
+  withExistingQueue,
+  withQueue,
+} from "./access.js";
+import type { QueueArguments, Texts } from "./access.js";
+
+async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
+  const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
+  const text = given === "-" ? await readText(dataInput(argv, context)) : given;
+  try {
+    return JSON.parse(text.replace(/^\uFEFF/, ""), (_, value: unknown) => {
+      if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
+      throw usageError("DATA has a number that JavaScript cannot hold exactly: write it as a string");
+    });
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    throw usageError(`DATA must be JSON, such as '{"to":"ann"}' or '"a text"'`);
+  }
+}
+
+export async function add(
+  context: Context,
+  argv: QueueArguments &
+    Texts<"data" | "id" | "delay" | "attempts" | "backoff" | "keep"> &
+    Pick<JobOptions, "priority">,
+): Promise<ExitCode> {
+  const options = {
+    id: argv.id === undefined ? undefined : nonEmptyText("--id", argv.id),
+    delayMs: argv.delay === undefined ? undefined : parseLongDuration("--delay", argv.delay),
+    attempts: argv.attempts === undefined ? undefined : wholeNumber("--attempts", argv.attempts, 1),
+    backoffMs: argv.backoff === undefined ? undefined : parseLongDuration("--backoff", argv.backoff),
+    priority: argv.priority,
+    keepMs: argv.keep === undefined ? undefined : parseLongDuration("--keep", argv.keep),
+  };
+  const data = await dataOf(context, argv);
+  const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
+    // Only the first job of a queue pays for the search. A user who may not read the stream gets no hint.
+    const time = client.stream(`queues/${queue.name}/v1/time`);
+    const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
+    const [result] = await Promise.all([
+      queue.add(data, options),
+      argv.json ? null : hintAtPause(context, client, queue),
+    ]);
+    if (result.added) sayHint(context, elsewhere);
+    return result;
+  });
+  if (!added)
+    throw new CliError("JOB_EXISTS", EXIT.negative, `the queue already has a job ${JSON.stringify(id)}`);
+  return report(context, argv, { id }, id);
+}
+
+export async function retry(
+  context: Context,
+  argv: QueueArguments & Texts<"id"> & { all: boolean },
+): Promise<ExitCode> {
+  if (argv.all === (argv.id !== undefined)) throw usageError("give one of ID and --all");
+  const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
+  const retried = await withQueue(context, argv, async (queue, hint) => {
+    if (id !== null) {
+      if (await queue.retry(id)) return 1;
+      throw jobNotFound("dead job", id, await hint());
+    }
+    const count = await queue.retryAll();
+    for await (const job of queue.dead())
+      if (job.data === undefined) context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
+    if (count === 0) sayHint(context, await hint());
+    return count;
+  });
+  return report(context, argv, { retried }, `${counted(retried, "job")} retried`);
+}
+
+export async function purge(
+  context: Context,
+  argv: QueueArguments & { all: boolean; done: boolean; yes: boolean },
+): Promise<ExitCode> {
+  if (argv.all && argv.done) throw usageError("give at most one of --all and --done");
+  const which = argv.all ? "all" : argv.done ? "done" : "dead";
+  const removed = await withQueue(context, argv, async (queue, hint) => {
+    if (argv.yes) {
+      const count = await queue.purge(which);
+      if (count === 0) sayHint(context, await hint());
+      return count;
+    }
+    const counts = await queue.status();
+    const states =
+      which === "all" ? [...STATES, ...(counts.done > 0 ? (["done"] as const) : [])] : ([which] as const);
+    const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
+    throw new CliError(
+      "NOT_CONFIRMED",
+      EXIT.usage,
+      hinted(`nothing was changed: add --yes to remove the jobs (${jobs})`, await hint()),
+    );
+  });
+  return report(context, argv, { removed }, `${counted(removed, "job")} removed`);
+}
+
+export async function promote(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
+  const id = nonEmptyText("ID", argv.id);
+  if (!(await withExistingQueue(context, argv, (queue) => queue.promote(id))))
+    throw jobNotFound("delayed job", id);
+  return report(context, argv, { promoted: 1 }, "the job is due now");
+}
+
+export async function remove(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
+  const id = nonEmptyText("ID", argv.id);
+  if (!(await withExistingQueue(context, argv, (queue) => queue.remove(id)))) throw jobNotFound("job", id);
+  return report(context, argv, { removed: 1 }, "1 job removed");
+}
+
+export async function pause(context: Context, argv: QueueArguments): Promise<ExitCode> {
+  const { active } = await withExistingQueue(context, argv, async (queue) => {
+    await queue.pause();
+    return queue.counts();
+  });
+  return report(
+    context,
+    argv,
+    { paused: true, active },
+    `the queue is paused, with ${counted(active, "job")} still running`,
+  );
+}
+
+export async function resume(context: Context, argv: QueueArguments): Promise<ExitCode> {
+  await withExistingQueue(context, argv, (queue) => queue.resume());
+  return report(context, argv, { paused: false }, "the queue is running");
+}
+
+export async function unschedule(
+  context: Context,
+  argv: QueueArguments & { schedule: string },
+): Promise<ExitCode> {
+  const name = nonEmptyText("SCHEDULE", argv.schedule);
+  if (!(await withExistingQueue(context, argv, (queue) => queue.unschedule(name))))
+    throw new CliError(
+      "SCHEDULE_NOT_FOUND",
+      EXIT.negative,
+      `the queue has no schedule ${JSON.stringify(name)}`,
+    );
+  return report(context, argv, { removed: 1 }, "1 schedule removed");
+}
+
+function report(context: Context, { json }: QueueArguments, fields: object, line: string): ExitCode {
+  if (json) sayJson(context, fields);
+  else say(context, line);
+  return EXIT.done;
+}

@@ -1,0 +1,177 @@
+// The commands that show queues and jobs.
+import type { DeadJob, JobInfo, JobState, QueueCounts, Schedule } from "@raftkv/client";
+import type { Context } from "../../base/context.js";
+import { EXIT } from "../../base/exit-codes.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { formatDuration } from "../../input/duration.js";
+import { wholeNumber } from "../../input/numbers.js";
+import { say, sayJson, sayTable } from "../../output/output.js";
+import { nonEmptyText } from "../stream/options.js";
+import { visibleLines } from "@raftkv/node/visible-text";
+import {
+  STATES,
+  cellOf,
+  hintAtPause,
+  inNamespace,
+  jobNotFound,
+  sayHint,
+  withExistingQueue,
+  withQueue,
+} from "./access.js";
+import type { QueueArguments, QueuesArguments, Texts } from "./access.js";
+
+export const JOB_STATES: readonly JobState[] = ["active", "waiting", "delayed", "dead", "done"];
+
+function sayCounts(context: Context, queues: readonly (QueueCounts & { name: string })[]): Promise<void> {
+  const rows = queues.map((queue) => [queue.name, ...STATES.map((state) => queue[state])]);
+  return sayTable(context, ["name", ...STATES], rows);
+}
+
+export async function list(context: Context, argv: QueuesArguments): Promise<ExitCode> {
+  const queues: (QueueCounts & { name: string })[] = [];
+  await inNamespace(context, argv, async (client, hint) => {
+    for await (const name of client.queues()) {
+      const queue = client.queue(name);
+      const [counts] = await Promise.all([queue.counts(), hintAtPause(context, client, queue)]);
+      queues.push({ name, ...counts });
+    }
+    if (argv.namespace === undefined || queues.length === 0) sayHint(context, await hint(null));
+  });
+  if (argv.json) sayJson(context, queues);
+  else await sayCounts(context, queues);
+  return EXIT.done;
+}
+
+export async function show(context: Context, argv: QueueArguments & Texts<"limit">): Promise<ExitCode> {
+  const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
+  const deadJobs: DeadJob[] = [];
+  const counts = await withQueue(context, argv, async (queue, hint, client) => {
+    await hintAtPause(context, client, queue);
+    for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
+    const found = await queue.counts();
+    if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
+      sayHint(context, await hint());
+    return { name: queue.name, ...found };
+  });
+  if (argv.json) {
+    sayJson(context, { ...counts, deadJobs });
+    return EXIT.done;
+  }
+  await sayCounts(context, [counts]);
+  if (deadJobs.length === 0) return EXIT.done;
+  const rows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
+    return [cellOf(id), attempts, momentOf(diedAtMs), jsonCell(data), cellOf(error)];
+  });
+  say(context, "");
+  await sayTable(context, ["id", "attempts", "died", "data", "error"], rows);
+  return EXIT.done;
+}
+
+export async function status(context: Context, argv: QueueArguments): Promise<ExitCode> {
+  const schedules: Schedule[] = [];
+  const found = await withExistingQueue(context, argv, async (queue) => {
+    for await (const schedule of queue.schedules()) schedules.push(schedule);
+    return { name: queue.name, ...(await queue.status()) };
+  });
+  if (argv.json) {
+    sayJson(context, { ...found, schedules });
+    return EXIT.done;
+  }
+  const { done, name, oldestWaitingMs, outdatedWorkers, paused, waiting, workers } = found;
+  const oldest = waiting === 0 ? null : formatDuration(Math.round(oldestWaitingMs));
+  const row = [name, ...STATES.map((state) => found[state]), done, oldest, workers, paused];
+  await sayTable(context, ["name", ...STATES, "done", "oldest", "workers", "paused"], [row]);
+  if (outdatedWorkers > 0)
+    sayHint(context, `${outdatedWorkers} of the workers run 0.3.0, and ignore a pause and a rate`);
+  if (schedules.length === 0) return EXIT.done;
+  const rows = schedules.map((one) => [
+    cellOf(one.name),
+    one.cron,
+    one.timeZone,
+    momentOf(one.nextAtMs),
+    jsonCell(one.data),
+  ]);
+  say(context, "");
+  await sayTable(context, ["schedule", "cron", "zone", "next", "data"], rows);
+  return EXIT.done;
+}
+
+export async function jobs(
+  context: Context,
+  argv: QueueArguments & Texts<"limit"> & { state: JobState | undefined },
+): Promise<ExitCode> {
+  const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
+  const found: JobInfo[] = [];
+  await withExistingQueue(context, argv, async (queue) => {
+    for (const state of argv.state === undefined ? JOB_STATES : [argv.state]) {
+      let count = 0;
+      for await (const job of queue.list({ state })) {
+        if ((count += 1) > limit) break;
+        found.push(job);
+      }
+      if (count > limit) sayHint(context, `there are more than ${limit} ${state} jobs: raise --limit`);
+    }
+  });
+  if (argv.json) sayJson(context, found);
+  else {
+    const rows = found.map((job) => [
+      // An id is never cut, because other commands take it.
+      job.id,
+      job.state,
+      job.priority,
+      `${job.failures}/${job.attempts}`,
+      momentOf(job.sinceMs ?? job.dueAtMs),
+      jsonCell(job.data),
+      noteOf(job),
+    ]);
+    await sayTable(context, ["id", "state", "priority", "failures", "time", "data", "note"], rows);
+  }
+  return EXIT.done;
+}
+
+export async function get(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
+  const id = nonEmptyText("ID", argv.id);
+  const job = await withExistingQueue(context, argv, (queue) => queue.get(id));
+  if (job === null)
+    throw jobNotFound("job", id, "a finished job is kept only if it was added with --keep or keepMs");
+  if (argv.json) {
+    sayJson(context, job);
+    return EXIT.done;
+  }
+  const { attempts, data, error, failures, priority, progress, result, stack, state, worker } = job;
+  const lines = {
+    id,
+    state,
+    priority,
+    failures: `${failures} of ${attempts} attempts`,
+    since: momentOf(job.sinceMs),
+    due: momentOf(job.dueAtMs),
+    scheduled: momentOf(job.scheduledAtMs),
+    worker,
+    data: jsonOf(data),
+    progress: jsonOf(progress),
+    result: jsonOf(result),
+    error: error === null || stack === null ? error : `${error}\n${stack}`,
+  };
+  for (const [name, text] of Object.entries(lines))
+    if (text !== null)
+      say(context, name.padEnd(11) + visibleLines(text).replaceAll("\n", `\n${" ".repeat(11)}`));
+  return EXIT.done;
+}
+
+function noteOf({ error, progress, result, state, worker }: JobInfo): string | null {
+  if (state === "active") return [worker, jsonCell(progress)].filter((part) => part !== null).join(" ");
+  return state === "done" ? jsonCell(result) : error === null ? null : cellOf(error);
+}
+
+function momentOf(timeMs: number | null): string | null {
+  return timeMs === null ? null : new Date(timeMs).toJSON();
+}
+
+function jsonOf(value: unknown): string | null {
+  return value === undefined ? null : JSON.stringify(value);
+}
+
+function jsonCell(value: unknown): string | null {
+  return value === undefined ? null : cellOf(JSON.stringify(value));
+}

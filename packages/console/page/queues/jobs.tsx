@@ -1,0 +1,233 @@
+// The jobs of one state, and a single job with all that is stored about it.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { toLossyText } from "../parts/bytes.js";
+import { call, useAction, useCall } from "../parts/calls.js";
+import type { Result } from "../parts/calls.js";
+import { counted, duration, time } from "../parts/format.js";
+import { Await, Confirm, Empty, Pager, Problem } from "../parts/notices.js";
+import { go, hrefOf } from "../parts/route.js";
+import { Escaped, Text, Value } from "../parts/text.js";
+import { AddJob, ChangeAll, VERBS } from "./questions.js";
+import type { Action, Seen } from "./questions.js";
+import { POLLING } from "./states.js";
+import type { QueueAddress, State, Status } from "./states.js";
+
+type Job = Result<"job">["job"];
+
+interface Shared {
+  readonly queue: QueueAddress;
+  readonly mayWrite: boolean;
+  readonly onChange: () => void;
+}
+
+const NONE: Readonly<Record<State, string>> = {
+  waiting: "No job is waiting.",
+  active: "No job is running.",
+  delayed: "No job is delayed.",
+  dead: "No job has used up its attempts.",
+  done: "No finished job is kept. A job is kept only if it was added with keepMs.",
+};
+/** The action that lets a job in this state run. */
+const STARTS: Partial<Record<State, Action>> = { dead: "retry", delayed: "promote" };
+
+export function JobList({
+  after,
+  state,
+  status,
+  ...shared
+}: Shared & { state: State; status: Status; after: string }) {
+  const { mayWrite, queue } = shared;
+  const loaded = useCall("jobs", { ...queue, state, after }, POLLING);
+  const [asked, ask] = useState<{ action: Action; seen: Seen; status: Status } | null>(null);
+  const onChange = (): void => (loaded.reload(), shared.onChange());
+  const start = STARTS[state];
+  const here = { ...queue, state };
+  return (
+    <>
+      <Await of={loaded}>
+        {({ jobs, next, nowMs, revision }) => (
+          <>
+            {jobs.length === 0 && next === null && (
+              <Empty>{after === "" ? NONE[state] : "There are no more jobs."}</Empty>
+            )}
+            {jobs.length > 0 && mayWrite && (
+              <div class="bar">
+                <span class="grow" />
+                {[...(start === undefined ? [] : [start]), "remove" as const].map((action) => (
+                  <button key={action} onClick={() => ask({ action, seen: { nowMs, revision }, status })}>
+                    {VERBS[action].all}…
+                  </button>
+                ))}
+              </div>
+            )}
+            {jobs.map((job) => (
+              <JobRow key={job.id} {...shared} onChange={onChange} job={job} seen={{ nowMs, revision }}>
+                {job.data !== null && (
+                  <p class="mono cut">
+                    <Text {...job.data} />
+                  </p>
+                )}
+                {job.result !== null && (
+                  <p class="mono cut">
+                    <span class="muted">result </span>
+                    <Text {...job.result} />
+                  </p>
+                )}
+              </JobRow>
+            ))}
+            <Pager
+              first={after === "" ? null : hrefOf("queues", here)}
+              next={next === null ? null : hrefOf("queues", { ...here, after: next })}
+            />
+          </>
+        )}
+      </Await>
+      {asked !== null && (
+        <ChangeAll {...asked} queue={queue} state={state} onClose={() => (ask(null), onChange())} />
+      )}
+    </>
+  );
+}
+
+export function OneJob({ id, ...shared }: Shared & { id: string }) {
+  const { mayWrite, queue } = shared;
+  const loaded = useCall("job", { ...queue, id }, POLLING);
+  const [copied, copy] = useState<Job | null>(null);
+  const onChange = (): void => (loaded.reload(), shared.onChange());
+  // The last view of a job that has ended would look like its present state.
+  if (loaded.error?.code === "JOB_NOT_FOUND") return <Empty>{loaded.error.message}</Empty>;
+  return (
+    <Await of={loaded}>
+      {({ job, ...seen }) => (
+        <>
+          <JobRow {...shared} onChange={onChange} job={job} seen={seen}>
+            {job.stack !== null && (
+              <pre tabIndex={0} class="muted">
+                <Escaped text={job.stack} hasLines />
+              </pre>
+            )}
+          </JobRow>
+          <div class="bar">
+            <h3 class="grow">Data</h3>
+            {mayWrite && job.data !== null && <button onClick={() => copy(job)}>Edit as a new job…</button>}
+          </div>
+          {job.data === null ? <Empty>The data is not stored.</Empty> : <Value bytes={job.data.bytes} />}
+          {job.result !== null && (
+            <>
+              <h3 class="bar">Result</h3>
+              <Value bytes={job.result.bytes} />
+            </>
+          )}
+          {copied !== null && (
+            <AddJob
+              queue={queue}
+              data={toLossyText(copied.data?.bytes ?? "")}
+              priority={copied.priority}
+              onClose={(added) => (copy(null), added !== null && go("queues", { ...queue, job: added }))}
+            />
+          )}
+        </>
+      )}
+    </Await>
+  );
+}
+
+function JobRow({
+  children,
+  job,
+  mayWrite,
+  onChange,
+  queue,
+  seen,
+}: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
+  const { error, isBusy, run } = useAction();
+  const [removed, setRemoved] = useState<Seen | null>(null);
+  const { id, priority, state } = job;
+  const change = (action: Action, { revision }: Seen) =>
+    call("changeJob", { ...queue, id, action, revision });
+  const start = STARTS[state];
+  return (
+    <div class="job">
+      <div class="grow">
+        <h3 class="mono">
+          <a href={hrefOf("queues", { ...queue, job: id })}>
+            <Text bytes={id} />
+          </a>{" "}
+          {priority !== "normal" && (
+            <span class={priority === "high" ? "badge warn" : "badge"}>{priority} priority</span>
+          )}
+        </h3>
+        <p class="muted">
+          <Escaped text={storyOf(job, seen.nowMs)} />
+        </p>
+        <Progress of={job.progress} />
+        {job.error !== null && (
+          <p class={state === "done" ? "muted" : "error"}>
+            <Escaped text={job.error} hasLines />
+          </p>
+        )}
+        {children}
+        <Problem error={error} isChange />
+      </div>
+      {mayWrite && (
+        <div class="actions">
+          {start !== undefined && (
+            <button disabled={isBusy} onClick={() => run(() => change(start, seen).finally(onChange))}>
+              {VERBS[start].one}
+            </button>
+          )}
+          <button onClick={() => setRemoved(seen)}>Remove…</button>
+        </div>
+      )}
+      {removed !== null && (
+        <Confirm
+          title={
+            <>
+              Remove the job <Text bytes={id} />?
+            </>
+          }
+          verb="Remove it"
+          isDangerous
+          act={() => change("remove", removed)}
+          onClose={() => (setRemoved(null), onChange())}
+        >
+          {state === "active" && <p>Its handler is told to stop, and its writes are discarded.</p>}
+        </Confirm>
+      )}
+    </div>
+  );
+}
+
+/** A number up to 100 is taken for a percentage. */
+function Progress({ of }: { of: Job["progress"] }) {
+  if (of === null) return null;
+  const percent = Number(of.bytes);
+  if (percent >= 0 && percent <= 100)
+    return (
+      <p>
+        <progress max={100} value={percent} aria-label="Progress" /> {Math.round(percent)} %
+      </p>
+    );
+  return (
+    <p class="mono cut">
+      <span class="muted">progress </span>
+      <Text {...of} />
+    </p>
+  );
+}
+
+function storyOf(job: Job, nowMs: number): string {
+  const { attempts, dueAtMs, failures, scheduledAtMs, sinceMs, state, worker } = job;
+  const age = sinceMs === null ? "" : ` for ${duration(Math.max(0, nowMs - sinceMs))}`;
+  const at = sinceMs === null ? "" : `, at ${time(sinceMs)}`;
+  const attempt = `attempt ${failures + 1} of ${attempts}`;
+  const stories = {
+    waiting: `Waiting${age}, before ${attempt}`,
+    active: `Running${age}${worker === null ? "" : ` on ${worker}`}, in ${attempt}`,
+    delayed: `Due at ${time(dueAtMs ?? nowMs)}, for ${attempt}`,
+    dead: `Died after ${counted(failures, "attempt")}${at}`,
+    done: `Done in ${attempt}${at}`,
+  };
+  return stories[state] + (scheduledAtMs === null ? "" : `; scheduled for ${time(scheduledAtMs)}`);
+}

@@ -1,0 +1,168 @@
+// These calls change a queue as the client's methods do.
+import { randomBytes } from "node:crypto";
+import {
+  JOB_DEFAULTS,
+  PRIORITIES,
+  del,
+  jobWrites,
+  pageOf,
+  parsed,
+  pauseIgnored,
+  promotion,
+  put,
+  readJob,
+  readStatus,
+  removal,
+  revival,
+} from "@raftkv/client/internal";
+import type { JobInfo } from "@raftkv/client/internal";
+import { decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
+import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
+import type { TxnOp } from "@raftkv/protocol";
+import { byteString, defineCall } from "../../call.js";
+import { Refusal } from "../../replies.js";
+import type { Visitor } from "../../visitor.js";
+import { someJobs } from "./looks.js";
+import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
+import type { StoredQueue } from "./reader.js";
+
+/** A change applies to a job only as its user has seen it, which is at `revision`. */
+const CHANGE = { ...QUEUE_NAME, action: "text", revision: "count" } as const;
+
+let order = 0;
+
+const changeJob = defineCall({
+  kind: "write",
+  takes: { ...CHANGE, id: "key" },
+  async run(visitor, given) {
+    const change = await readQueue(visitor, given, async (queue) => {
+      const job = await readJob(queue.withoutPayloads, given.id.toString(), queue.nowMs, {});
+      return job === null ? null : changeOf(queue, job, given);
+    });
+    if (change === "damaged")
+      throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
+    if (change === null || (await commitEach(visitor, [change])) === 0)
+      throw new Refusal("JOB_NOT_FOUND", "this job has changed meanwhile, so it was left alone");
+    return {};
+  },
+});
+
+/** Changes one page of the jobs in a state, so that the page can show progress. */
+const changeJobs = defineCall({
+  kind: "write",
+  takes: { ...CHANGE, state: "text", nowMs: "count", after: "place" },
+  async run(visitor, given) {
+    const size = pageOf({ limits: () => visitor.service.limits });
+    const { changes, next } = await readQueue(visitor, given, async (queue) => {
+      const page = await someJobs(queue, { ...given, state: stateOf(given.state) }, size);
+      return { changes: page.jobs.map((job) => changeOf(queue, job, given)), next: page.next };
+    });
+    const all = changes.filter((change) => change !== null && change !== "damaged");
+    let changed = 0;
+    for (let at = 0; at < all.length; at += size)
+      changed += await commitEach(visitor, all.slice(at, at + size));
+    return { changed, skipped: changes.length - changed, next };
+  },
+});
+
+const addJob = defineCall({
+  kind: "write",
+  takes: { ...QUEUE_NAME, data: "value", priority: "text", delayMs: "count" },
+  async run(visitor, given) {
+    const { data, delayMs } = given;
+    const priority = PRIORITIES.find((one) => one === given.priority);
+    if (priority === undefined) throw new Refusal("INVALID_ARGUMENT", "the priority is high, normal or low");
+    if (delayMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "the delay may be ten years at most");
+    if (parsed(data) === undefined)
+      throw new Refusal("INVALID_VALUE", 'the data must be JSON, such as {"to":"ann"} or "a text"');
+    const { id, writes } = await readQueue(visitor, given, ({ layout, nowMs }) => {
+      const clock = { isFresh: true, nameAt, nameAfter: (ms: number) => nameAt(nowMs + ms) };
+      const extras = priority === "normal" ? undefined : { priority };
+      const job = {
+        ...JOB_DEFAULTS,
+        id: null,
+        failed: 0,
+        error: null,
+        diedAtMs: null,
+        data,
+        delayMs,
+        extras,
+      };
+      return Promise.resolve(jobWrites({ clock, layout, limits: () => visitor.service.limits }, job));
+    });
+    await commitEach(
+      visitor,
+      writes.map(({ op }) => op),
+    );
+    return { id: byteString(Buffer.from(id)) };
+  },
+});
+
+const setPause = defineCall({
+  kind: "write",
+  takes: { ...QUEUE_NAME, isPaused: "count" },
+  async run(visitor, given) {
+    const key = await readQueue(visitor, given, async (queue) => {
+      const { outdatedWorkers } = await readStatus(queue, queue.nowMs, {});
+      // A worker of 0.3.0 would ignore the pause in silence (C18).
+      if (given.isPaused > 0 && outdatedWorkers > 0) throw Refusal.of(pauseIgnored(outdatedWorkers));
+      return queue.layout.paused;
+    });
+    await commitEach(visitor, [given.isPaused > 0 ? put(key, "").op : del(key).op]);
+    return {};
+  },
+});
+
+const unschedule = defineCall({
+  kind: "write",
+  takes: { ...QUEUE_NAME, schedule: "key" },
+  async run(visitor, given) {
+    const prefix = await readQueue(visitor, given, ({ layout }) => Promise.resolve(layout.cron));
+    await commitEach(visitor, [del(prefix + given.schedule.toString()).op]);
+    return {};
+  },
+});
+
+/** Returns null if the action does not apply to the job, or the job is newer than `revision`. */
+function changeOf(
+  queue: StoredQueue,
+  { id, state }: JobInfo,
+  { action, revision }: { readonly action: string; readonly revision: number },
+): TxnOp | "damaged" | null {
+  const { dead, due, job, payload, result } = queue.layout;
+  const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
+  const kv = queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name);
+  if (kv === null || kv.modRevision > revision) return null;
+  const unlessChanged = (operations: readonly { readonly op: TxnOp }[]): TxnOp => ({
+    kind: "txn",
+    compares: [
+      { range: singleKey(Buffer.from(kv.key)), target: "mod", relation: "=", operand: kv.modRevision },
+    ],
+    then: operations.map(({ op }) => op),
+    else: [],
+  });
+  if (action === "remove")
+    return unlessChanged(state === "done" ? [del(kv.key)] : removal(queue.layout, id, name));
+  const stored = decodeJob(kv.value);
+  // The time 0 is due by every worker's clock.
+  if (action === "promote" && state === "delayed")
+    return stored.isDamaged === true
+      ? "damaged"
+      : unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)));
+  if (action !== "retry" || state !== "dead") return null;
+  const data = stored.data.length > 0 ? stored.data : queue.get(payload + id)?.value;
+  return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
+}
+
+function nameAt(dueMs: number): string {
+  order = Math.max(order + 1, Date.now() * 1_000);
+  return entryName(dueMs, order, randomBytes(8).toString("hex"));
+}
+
+/** Commits operations together, and returns the number of nested transactions among them that succeeded. */
+async function commitEach(visitor: Visitor, then: readonly TxnOp[]): Promise<number> {
+  const { results } = await visitor.write({ kind: "txn", compares: [], then, else: [] }, "txn");
+  return results.filter((result) => result.kind === "txn" && result.succeeded).length;
+}
+
+export const QUEUE_CHANGE_CALLS = { changeJob, changeJobs, addJob, setPause, unschedule };

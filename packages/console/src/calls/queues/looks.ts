@@ -1,0 +1,107 @@
+// These calls show a queue and its jobs.
+import { countedRanges, listSchedules, readJob, readJobs, readStatus } from "@raftkv/client/internal";
+import type { JobInfo, JobState } from "@raftkv/client/internal";
+import { byteString, defineCall } from "../../call.js";
+import { Refusal } from "../../replies.js";
+import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
+import type { StoredQueue } from "./reader.js";
+
+const PAGE = 25;
+const PREVIEW_BYTES = 200;
+const SCHEDULES_MAX = 100;
+const STATE_OF_RANGE: Readonly<Record<string, JobState>> = { due: "waiting", dead: "dead" };
+
+/** `cut` lists the states whose count has stopped at its limit. */
+const queueStatus = defineCall({
+  kind: "read",
+  takes: QUEUE_NAME,
+  run: (visitor, given) =>
+    readQueue(visitor, given, async (queue) => {
+      const { cutCounts, layout, mayWrite, nowMs } = queue;
+      const status = await readStatus(queue, nowMs, {});
+      const cut = countedRanges(layout, nowMs).flatMap(({ kind, start }) =>
+        cutCounts.has(start) ? [STATE_OF_RANGE[kind] ?? "delayed"] : [],
+      );
+      if (cutCounts.has(layout.result)) cut.push("done");
+      return { ...status, waiting: Math.max(0, status.waiting), cut, mayWrite };
+    }),
+});
+
+const queueSchedules = defineCall({
+  kind: "read",
+  takes: QUEUE_NAME,
+  run: (visitor, given) =>
+    readQueue(visitor, given, async (queue) => {
+      const schedules = [];
+      for await (const { data, ...schedule } of listSchedules(queue, {})) {
+        if (schedules.length === SCHEDULES_MAX) return { schedules, more: true };
+        schedules.push({ ...schedule, data: jsonOf(data, PREVIEW_BYTES) });
+      }
+      return { schedules, more: false };
+    }),
+});
+
+/** `revision` and `nowMs` let a change of all these jobs spare those that come later. */
+const jobs = defineCall({
+  kind: "read",
+  takes: { ...QUEUE_NAME, state: "text", after: "place" },
+  run: (visitor, given) =>
+    readQueue(visitor, given, async (queue) => {
+      const { nowMs, revision } = queue;
+      const page = await someJobs(queue, { state: stateOf(given.state), nowMs, after: given.after }, PAGE);
+      const shown = page.jobs.map((job) => shownJob(queue, job, PREVIEW_BYTES));
+      return { jobs: shown, next: page.next, nowMs, revision };
+    }),
+});
+
+const job = defineCall({
+  kind: "read",
+  takes: { ...QUEUE_NAME, id: "key" },
+  run: (visitor, given) =>
+    readQueue(visitor, given, async (queue) => {
+      const { nowMs, revision, withoutPayloads } = queue;
+      const found = await readJob(withoutPayloads, given.id.toString(), nowMs, {});
+      if (found === null)
+        throw new Refusal("JOB_NOT_FOUND", "the queue has no such job: it may be done, or was removed");
+      return { job: shownJob(queue, found, Infinity), nowMs, revision };
+    }),
+});
+
+/** Reads whole pages until it has `wanted` jobs. The number of pages is limited, because they may all be empty. */
+export async function someJobs(
+  { withoutPayloads }: StoredQueue,
+  { after, nowMs, state }: { state: JobState; nowMs: number; after: Buffer },
+  wanted: number,
+): Promise<{ jobs: JobInfo[]; next: string | null }> {
+  const found: JobInfo[] = [];
+  let [last, pages] = ["", 0];
+  for await (const page of readJobs(withoutPayloads, { state, nowMs, after: after.toString() }, {})) {
+    if (found.length >= wanted || (pages += 1) > wanted)
+      return { jobs: found, next: byteString(Buffer.from(last)) };
+    found.push(...page.jobs);
+    last = page.after;
+  }
+  return { jobs: found, next: null };
+}
+
+function shownJob(queue: StoredQueue, info: JobInfo, bytesMax: number) {
+  const { data, id, progress, result, state } = info;
+  const payload = data === undefined && state !== "done" ? queue.get(queue.layout.payload + id) : null;
+  return {
+    ...info,
+    id: byteString(Buffer.from(id)),
+    data: payload === null ? jsonOf(data, bytesMax) : headOf(payload.value, bytesMax),
+    progress: jsonOf(progress, bytesMax),
+    result: jsonOf(result, bytesMax),
+  };
+}
+
+function jsonOf(value: unknown, bytesMax: number) {
+  return value === undefined ? null : headOf(Buffer.from(JSON.stringify(value)), bytesMax);
+}
+
+function headOf(all: Uint8Array, bytesMax: number): { bytes: string; of: number } {
+  return { bytes: byteString(all.subarray(0, bytesMax)), of: all.length };
+}
+
+export const QUEUE_LOOK_CALLS = { queueStatus, queueSchedules, jobs, job };

@@ -1,0 +1,87 @@
+// Lets the client's own functions read a queue from this node's store, so that the console knows little of the layout.
+import { JOB_STATES, KeyValue } from "@raftkv/client/internal";
+import type { JobState, QueueReader } from "@raftkv/client/internal";
+import { Layout, endOf } from "@raftkv/client/queue-layout";
+import type { KeyRange, KeyValue as StoredKey } from "@raftkv/protocol";
+import { Refusal } from "../../replies.js";
+import type { Visitor } from "../../visitor.js";
+
+/** A count stops here, so that a long queue costs the node no more than a short one. */
+const COUNT_MAX = 10_000;
+const PAGE_BYTES = 1024 * 1024;
+
+export const QUEUE_NAME = { namespace: "place", name: "key" } as const;
+
+/** A queue at one revision. */
+export interface StoredQueue extends QueueReader {
+  readonly revision: number;
+  readonly nowMs: number;
+  readonly mayWrite: boolean;
+  /** The first keys of the ranges whose count has stopped at its limit. */
+  readonly cutCounts: ReadonlySet<string>;
+  /** This reader finds no payloads, so a list does not parse the large data of all its jobs. */
+  readonly withoutPayloads: QueueReader;
+  get(key: string): KeyValue<string> | null;
+}
+
+export function readQueue<Result>(
+  visitor: Visitor,
+  { name, namespace }: { readonly name: Buffer; readonly namespace: Buffer },
+  run: (queue: StoredQueue) => Promise<Result>,
+): Promise<Result> {
+  const layout = new Layout(name.toString(), namespace.toString());
+  const whole = rangeOf({ start: layout.claim, end: endOf(layout.result) });
+  return visitor.read(whole, async ({ isWanted, machine, rights, store }) => {
+    const held = store.hold(store.revision);
+    const { revision } = held;
+    const cutCounts = new Set<string>();
+    const get = (key: string): KeyValue<string> | null => {
+      const found = held.get(Buffer.from(key));
+      return found === null ? null : keyValueOf(found);
+    };
+    const client: QueueReader["client"] = {
+      get: (key) => Promise.resolve(get(key)),
+      async getRange(bounds, { keysOnly = false, limit = 0 }) {
+        const size = limit === 0 ? {} : { limit, maxBytes: PAGE_BYTES };
+        const { entries, more } = await held.range({ range: rangeOf(bounds), keysOnly, isWanted, ...size });
+        return { revision, entries: entries.map(keyValueOf), more };
+      },
+      async count(bounds) {
+        const query = { range: rangeOf(bounds), keysOnly: true, limit: COUNT_MAX, isWanted };
+        const { entries, more } = await held.rangeList(query);
+        if (more) cutCounts.add(bounds.start);
+        return entries.length;
+      },
+    };
+    const getSmall = (key: string) => Promise.resolve(key.startsWith(layout.payload) ? null : get(key));
+    try {
+      return await run({
+        client,
+        layout,
+        revision,
+        // The cluster's time has reached that of its last entry, even if this node's clock is behind.
+        nowMs: Math.max(Date.now(), machine.calendar.originMs + machine.logTimeMs),
+        mayWrite: rights.writable.covers(whole),
+        cutCounts,
+        withoutPayloads: { layout, client: { ...client, get: getSmall } },
+        get,
+      });
+    } finally {
+      held.release();
+    }
+  });
+}
+
+export function stateOf(text: string): JobState {
+  const state = JOB_STATES.find((one) => one === text);
+  if (state === undefined) throw new Refusal("INVALID_ARGUMENT", `a job is ${JOB_STATES.join(", ")}`);
+  return state;
+}
+
+function keyValueOf(stored: StoredKey): KeyValue<string> {
+  return new KeyValue(Buffer.from(stored.key).toString(), stored.value, stored);
+}
+
+function rangeOf({ end, start }: { readonly start: string; readonly end: string }): KeyRange {
+  return { start: Buffer.from(start), end: Buffer.from(end) };
+}
